@@ -20,28 +20,22 @@ export type { OutcomeCounts } from '../simulator/clients.ts'
 export { agreement, consensusInvariants, integrity, validity } from '../simulator/consensus-invariants.ts'
 export { describeProtocol } from '../simulator/describe-protocol.ts'
 export { jsonCodec, jsonCommand, jsonOf } from '../simulator/json-codec.ts'
-export type { Decision, Input, ParticipantNode } from '../simulator/observed-participant.ts'
+export type { Decision, Input, ParticipantNode } from '../simulator/participant-node.ts'
 export type { Bottleneck } from '../simulator/plan/bottlenecks.ts'
 export type { Duration } from '../simulator/plan/draws.ts'
 export type { Fault, FaultName, FaultType, PartitionShape } from '../simulator/plan/faults.ts'
-export { ArtefactUnreadable, readArtefact, writeArtefact } from '../simulator/plan/plan.ts'
-export type { AdminOperation, Artefact, ClientOperation, Json, Plan } from '../simulator/plan/plan.ts'
+export { ArtefactUnreadable, readArtefact, writeArtefact } from '../simulator/plan/artefact.ts'
+export type { Artefact } from '../simulator/plan/artefact.ts'
+export type { AdminOperation, ClientOperation, Json, Plan } from '../simulator/plan/plan.ts'
 export { shrink, sizeOf, type ShrinkOptions, type Shrunk } from '../simulator/plan/shrink.ts'
 export { raftInvariants, type RaftView } from '../simulator/raft-invariants.ts'
 export type { ClientRequest, Requests } from '../simulator/requests.ts'
-export { simulate, type Outcome, type RunOptions, type Violation } from '../simulator/run.ts'
+export type { Outcome, Violation } from '../simulator/outcome.ts'
+export { simulate, type RunOptions } from '../simulator/run.ts'
 export type { SimulatedNode } from '../simulator/simulated-node.ts'
 export { storyOf } from '../simulator/story.ts'
-export type {
-  Administration,
-  AdministrationContext,
-  Answer,
-  Figure,
-  RunContext,
-  Situation,
-  Subject,
-  SubjectRun,
-} from '../simulator/subject.ts'
+export type { Answer, Figure, Situation, SubjectRun } from '../simulator/subject-run.ts'
+export type { Administration, AdministrationContext, RunContext, Subject } from '../simulator/subject.ts'
 export { drawPlan, type SwarmOptions } from '../simulator/swarm.ts'
 export { firstDifference, Trace, type TraceStep } from '../simulator/trace.ts'
 export { virtualDigests } from '../simulator/virtual/virtual-digests.ts'

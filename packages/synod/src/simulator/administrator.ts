@@ -1,7 +1,7 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 import type { OutcomeCounts } from './clients.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
-import type { Answer, SubjectRun } from './subject.ts'
+import type { Answer, SubjectRun } from './subject-run.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 

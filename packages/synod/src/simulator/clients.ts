@@ -1,6 +1,6 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 import type { ClientOperation } from './plan/plan.ts'
-import type { Answer, SubjectRun } from './subject.ts'
+import type { Answer, SubjectRun } from './subject-run.ts'
 import { traced } from './trace.ts'
 import type { VirtualNode } from './virtual/virtual-node.ts'
 import type { World } from './world.ts'

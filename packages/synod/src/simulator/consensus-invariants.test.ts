@@ -17,93 +17,95 @@ class FakeNode implements ParticipantNode<undefined> {
     this.id = id
   }
 
-  /** Decides a value at an index of the log. Undefined stands for a no-op. */
-  decide(value: Json | undefined, index = 1): this {
+  /** Decides a value at an index of the log. Undefined stands for a no-op. Returns this node. */
+  decide(value: Json | undefined, { index = 1 } = {}): this {
     const command = value === undefined ? undefined : jsonCommand(value)
     this.decided.push({ index, term: 0, command, incarnation: this.incarnation })
     return this
   }
 }
 
-/** Returns what the invariant reports after each step: a violation's text, or undefined. A step returns its node. */
-function reportsOf(
-  invariant: Invariant<ParticipantNode<unknown>>,
-  nodes: FakeNode[],
-  steps: (() => FakeNode)[],
-): unknown[] {
-  const watch = invariant.watch()
-  return steps.map((step) => watch(step(), nodes))
+/** Returns a function that checks a node after an event. It returns the text of a violation, or undefined. */
+function checker(invariant: Invariant<ParticipantNode<unknown>>, currentNodes: FakeNode[]) {
+  const check = invariant.watch()
+  return (node: FakeNode) => check(node, currentNodes)
 }
 
 describe('agreement', () => {
   test('holds if all nodes decide the same value at each index', () => {
     const a = new FakeNode('a')
     const b = new FakeNode('b')
-    const steps = [() => a.decide('x'), () => b.decide('x'), () => b.decide('y', 2), () => a.decide('y', 2)]
+    const check = checker(agreement, [a, b])
 
-    expect(reportsOf(agreement, [a, b], steps)).toEqual([undefined, undefined, undefined, undefined])
+    expect(check(a.decide('x'))).toBeUndefined()
+    expect(check(b.decide('x'))).toBeUndefined()
+    expect(check(b.decide('y', { index: 2 }))).toBeUndefined()
+    expect(check(a.decide('y', { index: 2 }))).toBeUndefined()
   })
 
-  test('is violated by a different value, or by a no-op in place of a value', () => {
-    for (const other of ['y', undefined]) {
-      const a = new FakeNode('a')
-      const b = new FakeNode('b')
+  test.each([
+    { title: 'a different value', value: 'y', violation: 'a decided "x", and b decided "y"' },
+    { title: 'a no-op in place of a value', value: undefined, violation: 'a decided "x", and b decided a no-op' },
+  ])('is violated by $title', ({ value, violation }) => {
+    const a = new FakeNode('a')
+    const b = new FakeNode('b')
+    const check = checker(agreement, [a, b])
+    check(a.decide('x'))
 
-      const [, violation] = reportsOf(agreement, [a, b], [() => a.decide('x'), () => b.decide(other)])
-
-      expect(violation).toBe(`a decided "x", and b decided ${other === undefined ? 'a no-op' : '"y"'}`)
-    }
+    expect(check(b.decide(value))).toBe(violation)
   })
 
   test('includes the decisions of nodes that have since crashed', () => {
     const a = new FakeNode('a')
     const b = new FakeNode('b')
-
     // Only b is among the current nodes.
-    const [, violation] = reportsOf(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
+    const check = checker(agreement, [b])
+    check(a.decide('x'))
 
-    expect(violation).toBe('a decided "x", and b decided "y"')
+    expect(check(b.decide('y'))).toBe('a decided "x", and b decided "y"')
   })
 })
 
 describe('integrity', () => {
   test('is violated by deciding twice without a restart, even the same value', () => {
     const a = new FakeNode('a')
+    const check = checker(integrity, [a])
 
-    expect(reportsOf(integrity, [a], [() => a.decide('x').decide('x')])).toEqual(['a decided twice without a restart'])
+    a.decide('x')
+    a.decide('x')
+
+    expect(check(a)).toBe('a decided twice without a restart')
   })
 
   test('allows only the same decision after a restart', () => {
     const a = new FakeNode('a')
-    const restartAndDecide = (value: Json) => () => {
-      a.incarnation++
-      return a.decide(value)
-    }
+    const check = checker(integrity, [a])
+    expect(check(a.decide('x'))).toBeUndefined()
 
-    expect(reportsOf(integrity, [a], [() => a.decide('x'), restartAndDecide('x'), restartAndDecide('y')])).toEqual([
-      undefined,
-      undefined,
-      'a decided "x", and after a restart "y"',
-    ])
+    a.incarnation++
+    expect(check(a.decide('x'))).toBeUndefined()
+
+    a.incarnation++
+    expect(check(a.decide('y'))).toBe('a decided "x", and after a restart "y"')
   })
 })
 
 describe('validity', () => {
-  test('holds for a value that a client proposed, whichever node decides it', () => {
+  test('holds for a value that a client proposed to any node, and for a no-op', () => {
     const a = new FakeNode('a')
     const b = new FakeNode('b')
+    const check = checker(validity, [a, b])
     a.inputs.push({ method: 'propose', argument: { color: 'red' } })
-    const steps = [() => b.decide({ color: 'red' }), () => b.decide(undefined, 2)]
 
-    expect(reportsOf(validity, [a, b], steps)).toEqual([undefined, undefined])
+    expect(check(b.decide({ color: 'red' }))).toBeUndefined()
+    expect(check(b.decide(undefined, { index: 2 }))).toBeUndefined()
   })
 
   test('is violated by a value that nobody proposed', () => {
     const a = new FakeNode('a')
+    const check = checker(validity, [a])
     a.inputs.push({ method: 'propose', argument: 'x' })
 
-    expect(reportsOf(validity, [a], [() => a.decide('z', 3)])).toEqual([
-      'a decided "z" at 3, which no process proposed',
-    ])
+    expect(check(a.decide('z', { index: 3 }))).toBe('a decided "z" at 3, which no process proposed')
   })
 })

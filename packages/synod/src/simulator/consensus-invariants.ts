@@ -3,7 +3,7 @@
 
 import { isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../core/index.ts'
 import { jsonOf } from './json-codec.ts'
-import type { Decision, ParticipantNode } from './observed-participant.ts'
+import type { Decision, ParticipantNode } from './participant-node.ts'
 
 type AnyNode = ParticipantNode<unknown>
 

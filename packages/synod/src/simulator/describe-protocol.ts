@@ -1,7 +1,7 @@
 import type { Invariant, Protocol } from '../core/index.ts'
 import { byzantineSettings, drawByzantine } from './byzantine.ts'
 import { decidedIndexes } from './log-progress.ts'
-import type { ParticipantNode } from './observed-participant.ts'
+import type { ParticipantNode } from './participant-node.ts'
 import { ParticipantRun } from './participant-run.ts'
 import type { Plan } from './plan/plan.ts'
 import { checkDescription, drawInput, paceOf } from './protocol-description.ts'
@@ -31,13 +31,16 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
   // A protocol is a "log" if it makes a sequence of decisions, rather than one. Finding that out takes a trial run, so
   // it is done on demand, and once for all runs.
   let isLog: boolean | undefined
-  const checkIsLog = (): boolean => (isLog ??= decidesRepeatedly(description))
+  const checkIsLog = (): boolean => {
+    isLog ??= decidesRepeatedly(description)
+    return isLog
+  }
 
   // The simulator calls a subject's `play` to begin each run.
   const play = (
     plan: Plan,
-    stage: RunContext<SimulatedParticipant<P, Message, Durable>>,
-  ): ParticipantRun<P, Message, Durable> => new ParticipantRun(description, plan, stage, checkIsLog)
+    context: RunContext<SimulatedParticipant<P, Message, Durable>>,
+  ): ParticipantRun<P, Message, Durable> => new ParticipantRun(description, plan, context, checkIsLog)
 
   return {
     name: description.name,

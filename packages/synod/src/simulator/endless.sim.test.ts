@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { NodeId } from '../core/index.ts'
+import { present, type NodeId } from '../core/index.ts'
 import {
   describeProtocol,
   drawPlan,
@@ -21,7 +21,7 @@ type Env = ParticipantEnvironment<Message, never>
 
 /** A protocol whose every event calls `round`. A client starts it with `begin`. */
 abstract class Loop {
-  state: { rounds: number } = { rounds: 0 }
+  state = {}
   readonly env: Env
   readonly nodes: readonly NodeId[]
 
@@ -30,13 +30,8 @@ abstract class Loop {
     this.nodes = nodes
   }
 
-  start(): void {
-    this.state.rounds = 0
-  }
-
-  restore(): void {
-    this.state.rounds = 0
-  }
+  start(): void {}
+  restore(): void {}
 
   begin(): void {
     this.round()
@@ -98,14 +93,14 @@ test.each([
   })
 
   // Each run takes 100,000 events, so shrinking gets only a few.
-  const shrunk = shrink(subject, plan, 'time goes on', { enough: stopAfter(8) })
-  if (shrunk === undefined) throw new Error('it did not fail again')
+  const shrunk = present(shrink(subject, plan, 'time goes on', { enough: stopAfter(8) }), 'the plan fails again')
   expect(sizeOf(shrunk.plan)).toBeLessThan(sizeOf(plan))
 
   // The replay file of the shrunk plan gives the same run.
   const { trace, violation: found } = shrunk.outcome
-  const artefact = readArtefact(writeArtefact({ plan: shrunk.plan, violation: found, trace: trace.hash }))
-  expect(simulate(subject, artefact.plan)).toMatchObject({ violation: found, trace: { hash: trace.hash } })
+  const replayFile = writeArtefact({ plan: shrunk.plan, violation: found, trace: trace.hash })
+  const replayed = simulate(subject, readArtefact(replayFile).plan)
+  expect(replayed).toMatchObject({ violation: found, trace: { hash: trace.hash } })
 })
 
 /** Returns a function for `enough`, which stops shrinking after it has been asked this many times. */

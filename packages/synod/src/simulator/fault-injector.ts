@@ -1,7 +1,7 @@
-import { choose, present, type Milliseconds, type NodeId } from '../core/index.ts'
-import { chance, pick } from './plan/draws.ts'
+import { present, type Milliseconds, type NodeId } from '../core/index.ts'
+import { flipBits, isDataFile, makeUnreadable, truncateFile } from './disk-damage.ts'
 import type { Fault } from './plan/faults.ts'
-import type { SubjectRun } from './subject.ts'
+import type { SubjectRun } from './subject-run.ts'
 import type { LinkImpairment } from './virtual/virtual-link.ts'
 import type { VirtualNode } from './virtual/virtual-node.ts'
 import type { World } from './world.ts'
@@ -100,8 +100,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   /** Calls `stop` to bring a node down, and restarts it when the last fault that keeps it down is over. */
   down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
     const { world } = this
-    if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
-      // Stopping the node now would lose the misdirected write undetectably. Try again for as long as the fault lasts.
+    const wouldLoseWriteUnnoticed = world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)
+    if (wouldLoseWriteUnnoticed) {
+      // Try again for as long as the fault lasts.
       if (world.now < this.endOf(fault)) world.schedule.after(downRetryAfter, () => this.down(id, fault, stop))
       return
     }
@@ -228,14 +229,14 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'truncation':
         return this.down(id, fault, () => {
           world.kill(id)
-          this.truncateFile(node)
+          truncateFile(disk)
         })
       case 'revert':
         return this.revertLater(fault, node)
       case 'bitFlip':
-        return this.flipBits(node, fault.flips)
+        return flipBits(disk, fault.flips)
       case 'unreadable':
-        return this.makeUnreadable(node, fault.blocks)
+        return makeUnreadable(disk, fault.blocks)
       case 'misdirectedWrite':
         return this.misdirectNextWrite(fault, node)
       case 'failingSync':
@@ -360,70 +361,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private restartIfHalted({ id, halted }: VirtualNode<Simulated>): void {
     if (halted?.code === 'disk' && !this.isDown(id)) this.world.start(id)
   }
-
-  /**
-   * Makes blocks unreadable, choosing among those in use, because most of a file may be empty. The process notices only
-   * when it reads them.
-   */
-  private makeUnreadable({ disk }: VirtualNode<Simulated>, blocks: number): void {
-    const { random } = disk.world
-    const names = [...disk.files.keys()].filter(isDataFile).toSorted()
-    for (let block = 0; block < blocks && names.length > 0; block++) {
-      const name = present(names[choose(random, names.length)], 'a file')
-      const bytes = disk.files.get(name)?.bytes ?? new Uint8Array(0)
-
-      let usedLength = bytes.length
-      while (usedLength > 0 && bytes[usedLength - 1] === 0) usedLength--
-      disk.spoil(name, choose(random, usedLength))
-    }
-  }
-
-  /** Deletes a file or cuts off its end. It may be a journal segment, a full snapshot or an incremental one. */
-  private truncateFile({ disk }: VirtualNode<Simulated>): void {
-    const { random } = disk.world
-    const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
-    if (names.length === 0) return
-
-    // Half of the time, aim at the newest segment in use. That is the last but one, because the last is an empty spare.
-    const hitsNewest = choose(random, 2) === 0
-    const newest = hitsNewest ? names.filter((name) => name.startsWith('journal-')).at(-2) : undefined
-    const name = newest ?? pick(random, names)
-
-    const anyLength = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
-    const withinFirstQuarter = anyLength >> 2
-    const blockBytes = 4096
-    const atBlockBoundary = anyLength - (anyLength % blockBytes)
-    const keptLength = pick(random, [0, anyLength, withinFirstQuarter, atBlockBoundary])
-
-    // Truncating a file to `undefined` deletes it.
-    const isDeleted = chance(random, 0.25)
-    disk.truncate(name, isDeleted ? undefined : keptLength)
-  }
-
-  /** Flips bits of durable data. The process learns of it only when it reads them. */
-  private flipBits(node: VirtualNode<Simulated>, flips: number): void {
-    const { disk } = node
-    const names = [...disk.files.keys()].filter(isDataFile).toSorted()
-    for (let flip = 0; flip < flips && names.length > 0; flip++) {
-      const name = present(names[choose(disk.world.random, names.length)], 'a file')
-      const length = disk.files.get(name)?.bytes.length ?? 0
-      if (length === 0) continue
-
-      const at = choose(disk.world.random, length)
-      // Spare the bytes that have no witness yet: recovery would mistake damage to them for a write cut off by a crash.
-      if (!disk.isWitnessed(name, at)) continue
-      disk.corrupt(name, at, 1)
-    }
-  }
 }
 
 /** Returns the clock rate that is farthest from the normal rate of 1, or 1 if the list is empty. */
 function mostExtremeRate(rates: readonly number[]): number {
   const deviation = (rate: number): number => Math.max(rate, 1 / rate)
   return rates.reduce((worst, rate) => (deviation(rate) > deviation(worst) ? rate : worst), 1)
-}
-
-/** Whether the file is a journal segment or a full snapshot. */
-function isDataFile(name: string): boolean {
-  return name.startsWith('journal-') || name.startsWith('snapshot-')
 }

@@ -3,7 +3,6 @@ import {
   describeProtocol,
   drawPlan,
   jsonCommand,
-  shrink,
   simulate,
   type Fault,
   type ParticipantEnvironment,
@@ -34,12 +33,14 @@ class Slow {
   }
 
   ask(): void {
-    this.env.persist(++this.state.asked)
+    this.state.asked++
+    this.env.persist(this.state.asked)
     this.env.setTimer('decide', 500, 500)
   }
 
   timeout(): void {
-    this.env.decide(this.state.asked, 0, jsonCommand(null))
+    const term = 0
+    this.env.decide(this.state.asked, term, jsonCommand(null))
   }
 
   receive(): void {}
@@ -49,35 +50,38 @@ const subject = describeProtocol({
   name: 'slow',
   make: (env: Env) => new Slow(env),
   inputs: { ask: () => null },
+  // The work is finished when every node that got an input has decided.
   settled: (core) => core.every(({ state, decided }) => state.asked === 0 || decided.length > 0),
 })
 
-/** Two nodes with these faults, and no liveness check. Node a gets an input at each of the times in `inputs`. */
-function planOf(faults: readonly Fault[], inputs: readonly number[] = [1000]): Plan {
-  const operations = inputs.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
+/** Two nodes with these faults, and no liveness check. Node a gets an input at each of the `inputTimes`. */
+function planOf(faults: readonly Fault[], inputTimes: readonly number[] = [1000]): Plan {
+  const operations = inputTimes.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
   const quiet = drawPlan(subject, 1, { nodes: 2, duration: 4000, without: 'all' })
   // Clock skew lasts for the whole run, and must not count as an overlapping fault.
   return { ...quiet, skew: { a: 5 }, operations, faults, patience: 0 }
 }
 
-const crash = (node: string, at: number, lasts = 100): Fault => ({ type: 'crash', node, at, for: lasts })
+const crash = (at: number, { node = 'a', lasts = 100 } = {}): Fault => ({ type: 'crash', node, at, for: lasts })
 
-// The last column is undefined if there is nothing to measure.
-test.each<[string, Plan, boolean | undefined]>([
-  ['a crash that ends before the input', planOf([crash('a', 500)]), false],
-  ['a crash after the decision, which is repeated', planOf([crash('a', 2000)]), false],
-  ['a crash before the decision', planOf([crash('a', 1200)]), true],
-  ['a crash that lasts beyond the input', planOf([crash('b', 950)]), true],
-  ['a crash that prevents the decision', planOf([crash('a', 1200, 9000)]), true],
-  ['a crash between two decisions', planOf([crash('a', 2000)], [1000, 3000]), true],
-  ['no fault', planOf([]), undefined],
-  ['no work', planOf([crash('a', 500)], []), undefined],
-])('whether faults overlapped the work: %s', (_, plan, overlapped) => {
-  expect(simulate(subject, plan).faultsOverlapped).toBe(overlapped)
+// `overlapped` is undefined if there is nothing to measure.
+test.each<{ title: string; faults: Fault[]; inputTimes?: number[]; overlapped: boolean | undefined }>([
+  { title: 'a crash that ends before the input', faults: [crash(500)], overlapped: false },
+  { title: 'a crash after the decision, which is repeated', faults: [crash(2000)], overlapped: false },
+  { title: 'a crash before the decision', faults: [crash(1200)], overlapped: true },
+  { title: 'a crash that lasts beyond the input', faults: [crash(950, { node: 'b' })], overlapped: true },
+  { title: 'a crash that prevents the decision', faults: [crash(1200, { lasts: 9000 })], overlapped: true },
+  { title: 'a crash between two decisions', faults: [crash(2000)], inputTimes: [1000, 3000], overlapped: true },
+  { title: 'no fault', faults: [], overlapped: undefined },
+  { title: 'no work', faults: [crash(500)], inputTimes: [], overlapped: undefined },
+])('whether faults overlapped the work: $title', ({ faults, inputTimes, overlapped }) => {
+  const { faultsOverlapped } = simulate(subject, planOf(faults, inputTimes))
+
+  expect(faultsOverlapped).toBe(overlapped)
 })
 
 // A protocol that decides only once could finish before any fault, so its plans delay the first input.
-test('with decidesOnce, the first input comes during a fault or just before one', () => {
+test('with decidesOnce, a plan has the same faults, and its first input comes during one or just before one', () => {
   const aimed = describeProtocol({ name: 'slow', make: (env: Env) => new Slow(env), decidesOnce: true })
   for (let seed = 1; seed <= 10; seed++) {
     const usual = drawPlan(subject, seed)
@@ -92,18 +96,4 @@ test('with decidesOnce, the first input comes during a fault or just before one'
     expect(faults).toEqual(usual.faults)
     expect(faults.some(isClose)).toBe(true)
   }
-})
-
-test('shrinking tells whether it was stopped early', () => {
-  const failing = describeProtocol({
-    name: 'slow',
-    make: (env: Env) => new Slow(env),
-    inputs: { ask: () => null },
-    // This invariant fails at the first input, so there is a plan to shrink.
-    invariants: [{ name: 'idle', watch: () => (node) => (node.state.asked > 0 ? 'it was asked' : undefined) }],
-  })
-  const stopped = (isEnough: boolean) => shrink(failing, planOf([]), 'idle', { enough: () => isEnough })?.stoppedEarly
-
-  expect(stopped(true)).toBe(true)
-  expect(stopped(false)).toBe(false)
 })

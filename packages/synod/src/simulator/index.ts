@@ -37,26 +37,20 @@ export { jsonCodec, jsonCommand, jsonOf } from './json-codec.ts'
 export type { ParticipantEnvironment, Responds } from '../participant/index.ts'
 export type { SimulatedParticipant as Participant } from './simulated-participant.ts'
 export { callInput } from './observed-participant.ts'
-export type { Decision, Input, ParticipantNode } from './observed-participant.ts'
-export { ArtefactUnreadable, artefactVersion, readArtefact, writeArtefact } from './plan/plan.ts'
-export type { Artefact, ClientOperation, AdminOperation, Json, Plan } from './plan/plan.ts'
+export type { Decision, Input, ParticipantNode } from './participant-node.ts'
+export { ArtefactUnreadable, artefactVersion, readArtefact, writeArtefact } from './plan/artefact.ts'
+export type { Artefact } from './plan/artefact.ts'
+export type { AdminOperation, ClientOperation, Json, Plan } from './plan/plan.ts'
 export { beginRun, simulate } from './run.ts'
-export type { Outcome, Run, RunObserver, RunOptions, Violation } from './run.ts'
+export type { Outcome, Violation } from './outcome.ts'
+export type { Run, RunObserver, RunOptions } from './run.ts'
 export { shrink, sizeOf } from './plan/shrink.ts'
 export type { Shrunk, ShrinkOptions } from './plan/shrink.ts'
 export { roundTripWithProgress } from './slow-links.ts'
 export { storyOf } from './story.ts'
-export type {
-  Administration,
-  Answer,
-  AdministrationContext,
-  Figure,
-  Service,
-  SubjectRun,
-  Situation,
-  RunContext,
-  Subject,
-} from './subject.ts'
+export type { Service } from './service.ts'
+export type { Answer, Figure, Situation, SubjectRun } from './subject-run.ts'
+export type { Administration, AdministrationContext, RunContext, Subject } from './subject.ts'
 export { drawPlan } from './swarm.ts'
 export type { SwarmOptions } from './swarm.ts'
 export { firstDifference, Trace } from './trace.ts'

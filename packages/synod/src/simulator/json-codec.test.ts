@@ -14,6 +14,10 @@ function bytesOf(value: unknown): Uint8Array {
   return out.control.slice(0, out.length)
 }
 
+function roundTrip(value: unknown): unknown {
+  return codec.readMessage(new Reader(bytesOf(value)))
+}
+
 describe('JSON as a codec', () => {
   test.each([
     [null],
@@ -24,11 +28,11 @@ describe('JSON as a codec', () => {
     [[1, [2, { a: 'b' }]]],
     [{ ballot: 3, accepted: { value: null } }],
   ])('carries %j', (value) => {
-    expect(codec.readMessage(new Reader(bytesOf(value)))).toEqual(value)
+    expect(roundTrip(value)).toEqual(value)
   })
 
   test('treats an undefined field as absent', () => {
-    expect(codec.readMessage(new Reader(bytesOf({ ballot: 1, accepted: undefined })))).toEqual({ ballot: 1 })
+    expect(roundTrip({ ballot: 1, accepted: undefined })).toEqual({ ballot: 1 })
   })
 
   test.each([
@@ -58,6 +62,11 @@ describe('JSON as a codec', () => {
   test('creates equal commands for equal values, and reads them back', () => {
     expect(jsonCommand({ a: [1] })).toEqual(jsonCommand({ a: [1] }))
     expect(jsonOf(jsonCommand({ a: [1] }))).toEqual({ a: [1] })
-    expect(jsonOf({ ...jsonCommand(1), bytes: Uint8Array.of(0xff) })).toBe(undefined)
+  })
+
+  test('finds no value in a command whose bytes are not JSON', () => {
+    const command = { ...jsonCommand(1), bytes: Uint8Array.of(0xff) }
+
+    expect(jsonOf(command)).toBe(undefined)
   })
 })

@@ -1,6 +1,7 @@
-import { choose, type Milliseconds, type NodeId } from '../core/index.ts'
+import type { Milliseconds, NodeId } from '../core/index.ts'
 import type { Check } from './check.ts'
-import type { SubjectRun } from './subject.ts'
+import { pick } from './plan/draws.ts'
+import type { SubjectRun } from './subject-run.ts'
 import type { LinkImpairment } from './virtual/virtual-link.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -54,7 +55,11 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   // A node's `life` is 0 until its first start. Machines that were never started need no fault.
   const started = [...world.nodes.values()].filter(({ life }) => life !== 0)
   const outside = started.map(({ id }) => id).filter((id) => !core.includes(id))
-  const faults = outside.map((id) => `${id} ${imposeLastingFault(context, id, core)}`)
+  const faults: string[] = []
+  for (const id of outside) {
+    const description = imposeLastingFault(context, id, core)
+    faults.push(`${id} ${description}`)
+  }
   partition.end()
 
   // From here on, a bug would make the check fail, so the run counts as a test of it.
@@ -63,7 +68,8 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const timeLimit = patience + (subjectRun.catchUpTime?.(core) ?? 0)
   // `advance` asks whether the core has settled only after an event, so make sure that there is one.
   world.schedule.after(0, () => undefined)
-  if (context.advance(timeLimit, () => subjectRun.settled(core))) return { core, took: world.now - began }
+  const hasSettled = context.advance(timeLimit, () => subjectRun.settled(core))
+  if (hasSettled) return { core, took: world.now - began }
 
   const waits = core.map((id) => `${id} ${subjectRun.waitsFor(id)}`)
   const otherNodes = outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`
@@ -178,21 +184,22 @@ function imposeLastingFault<Simulated extends SimulatedNode, Node>(
     return 'is cut off'
   }
 
-  switch (choose(stream, 5)) {
-    case 0:
+  switch (pick(stream, ['dead', 'mute', 'deaf', 'lossy', 'partial'] as const)) {
+    case 'dead':
+      // A process that has halted is killed too, but only one that was running is restarted later.
       if (world.isUp(id)) context.onHeal(() => world.start(id))
       if (world.node(id).member !== undefined) world.kill(id)
       return 'is dead'
-    case 1:
+    case 'mute':
       impose(linksToCore, { cut: true })
       return 'cannot send messages'
-    case 2:
+    case 'deaf':
       impose(linksFromCore, { cut: true })
       return 'receives no messages'
-    case 3:
+    case 'lossy':
       impose([...linksToCore, ...linksFromCore], { loss: 0.8 })
       return 'loses most messages in both directions'
-    default:
+    case 'partial':
       // Cut the links with all core nodes but the first.
       impose(linksToCore.slice(1), { cut: true })
       impose(linksFromCore.slice(1), { cut: true })

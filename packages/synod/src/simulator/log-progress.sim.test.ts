@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { choose } from '../core/index.ts'
 import { describeProtocol } from './describe-protocol.ts'
 import { jsonCommand } from './json-codec.ts'
-import { shrink } from './plan/shrink.ts'
 import { simulate } from './run.ts'
 import { drawPlan } from './swarm.ts'
 
@@ -26,7 +25,8 @@ function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?:
         const value = rule(state.inputs)
         if (value === undefined) return
         state.length++
-        env.decide(state.length, 1, value === null ? undefined : jsonCommand(value))
+        const term = 1
+        env.decide(state.length, term, value === null ? undefined : jsonCommand(value))
       }
       return { state, propose, restore() {}, start() {}, timeout() {}, receive() {} }
     },
@@ -71,15 +71,4 @@ test('one decision is enough, unless the protocol is declared to be a log', () =
 
   expect(violationOf(decidesOnlyFirst, earlierInputs)).toBeUndefined()
   expect(violationOf(decidesOnlyFirst, earlierInputs, { decidesOnce: false })).toMatch(/^progress/)
-})
-
-test('a lack of progress is not shrunk below the smallest cluster size', () => {
-  // This protocol never decides, at any size. The default cluster sizes begin at 3.
-  const subject = describeProtocol({
-    name: 'idle',
-    make: () => ({ state: {}, restore() {}, start() {}, timeout() {}, receive() {} }),
-  })
-  const plan = drawPlan(subject, 1, { nodes: 5, without: 'all', duration: 100 })
-
-  expect(shrink(subject, plan, 'progress')?.plan.nodes).toHaveLength(3)
 })

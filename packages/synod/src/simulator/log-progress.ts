@@ -1,6 +1,6 @@
 import type { Index, Milliseconds, NodeId } from '../core/index.ts'
 import { jsonOf } from './json-codec.ts'
-import type { ParticipantNode } from './observed-participant.ts'
+import type { ParticipantNode } from './participant-node.ts'
 import type { Schedule } from './plan/schedule.ts'
 
 type Node = ParticipantNode<unknown>

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { idleProcess } from '../../test/fixtures/simulator/idle-world.ts'
 import { traced } from './trace.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -9,38 +10,28 @@ import type { SimulatedNode } from './simulated-node.ts'
 
 /** A world of one machine on which nothing happens by itself. */
 function idleWorld(): World<SimulatedNode> {
-  const member: SimulatedNode = {
-    codec: { protocol: 'none' },
-    diskId: undefined,
-    options: { cluster: '' },
-    open: () => undefined,
-    alarm: () => undefined,
-    flush: () => undefined,
-    arrived: () => undefined,
-    greeted: () => undefined,
-    refused: () => undefined,
-    connected: () => undefined,
-    introduce: () => undefined,
-  }
-  const world = new World({ seed: 1, nodes: ['a'], member: () => member })
+  const world = new World({ seed: 1, nodes: ['a'], member: () => idleProcess })
   world.start('a')
   return world
 }
 
-/** Schedules an event for each of these times. The result fills with each event's position and the time that it ran. */
-function scheduleEvents(
-  world: World<SimulatedNode>,
-  times: readonly number[],
-): (readonly [position: number, at: number])[] {
+interface HandledEvent {
+  readonly arrivedAt: number
+  readonly handledAt: number
+}
+
+/** Lets an event arrive at each of these times. The result is a list that fills as the events are handled. */
+function scheduleEvents(world: World<SimulatedNode>, times: readonly number[]): HandledEvent[] {
   const node = world.node('a')
   // `life` identifies the node's current process. The kind and the detail only label the event in the trace.
   const { life } = node
   const kind = traced.operation
   const detail = 0
-  const happened: (readonly [number, number])[] = []
-  times.forEach((at, position) =>
-    world.schedule.at(at, () => world.enter(node, life, kind, detail, () => happened.push([position, world.now]))),
-  )
+  const happened: HandledEvent[] = []
+  for (const arrivedAt of times) {
+    const handle = (): void => void happened.push({ arrivedAt, handledAt: world.now })
+    world.schedule.at(arrivedAt, () => world.enter(node, life, kind, detail, handle))
+  }
   return happened
 }
 
@@ -52,11 +43,11 @@ test('a slow node handles events one at a time, in order of arrival', () => {
   world.run(100)
 
   expect(happened).toEqual([
-    [0, 1],
-    [1, 11],
-    [2, 21],
-    [3, 31],
-    [4, 41],
+    { arrivedAt: 1, handledAt: 1 },
+    { arrivedAt: 2, handledAt: 11 },
+    { arrivedAt: 3, handledAt: 21 },
+    { arrivedAt: 11, handledAt: 31 },
+    { arrivedAt: 40, handledAt: 41 },
   ])
   expect(world.fired.get('slow')).toBe(4)
 })
@@ -74,9 +65,9 @@ test('a paused node handles queued events when it resumes, even if the pause was
   world.run(100)
 
   expect(happened).toEqual([
-    [0, 50],
-    [1, 50],
-    [2, 60],
+    { arrivedAt: 1, handledAt: 50 },
+    { arrivedAt: 2, handledAt: 50 },
+    { arrivedAt: 60, handledAt: 60 },
   ])
   expect(world.fired.get('stall')).toBe(2)
 })
@@ -105,5 +96,5 @@ test('events queued at a halted node do not block it after a restart', () => {
   const happened = scheduleEvents(world, [12])
   world.run(100)
 
-  expect(happened).toEqual([[0, 30]])
+  expect(happened).toEqual([{ arrivedAt: 12, handledAt: 30 }])
 })

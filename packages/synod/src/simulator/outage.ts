@@ -1,10 +1,12 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 import { declareCheck, type Check, type CheckContext } from './check.ts'
+import { assignFaults, injectLastingFault } from './outage-faults.ts'
 import { shuffled, type Duration } from './plan/draws.ts'
 import type { LastingFault } from './plan/faults.ts'
 import { lastingFaultText } from './plan/plan-text.ts'
 import type { SimulatedNode } from './simulated-node.ts'
-import type { Service, SubjectRun } from './subject.ts'
+import type { Service } from './service.ts'
+import type { SubjectRun } from './subject-run.ts'
 import type { World } from './world.ts'
 
 type OutageChecks = Readonly<Record<'progress' | 'health' | 'recovery', Check>>
@@ -92,7 +94,7 @@ class Outage<Simulated extends SimulatedNode> {
   /** The cluster, as its clients see it. */
   private readonly service: Service
   /** The minority, each member with its fault. */
-  private readonly faulty = new Map<NodeId, LastingFault>()
+  private readonly faulty: ReadonlyMap<NodeId, LastingFault>
   private readonly healthy: readonly NodeId[]
   /**
    * Whether a faulty member reaches just one healthy member. The healthy members may then follow a leader that only one
@@ -115,16 +117,8 @@ class Outage<Simulated extends SimulatedNode> {
     this.service = service
     const { members, leader, spare } = service
 
-    // Each fault is meant for either the leader or a follower. Give it to a random member with that role. If no such
-    // member is free of faults, any other will do.
     const order = shuffled(context.world.draws.for('the minority'), members)
-    for (const fault of context.faults.slice(0, spare)) {
-      const free = order.filter((id) => !this.faulty.has(id))
-      const wantsLeader = fault.role === 'leader'
-      const id = free.find((member) => (member === leader) === wantsLeader) ?? free[0]
-      if (id !== undefined) this.faulty.set(id, fault)
-    }
-
+    this.faulty = assignFaults(context.faults.slice(0, spare), order, leader)
     this.healthy = order.filter((id) => !this.faulty.has(id))
     this.isPartialPartition = [...this.faulty.values()].some(({ type }) => type === 'partial')
   }
@@ -132,13 +126,15 @@ class Outage<Simulated extends SimulatedNode> {
   run(): readonly NodeId[] {
     const { world, patience } = this.context
     const phaseTime = patience / 2
-    const removals = [...this.faulty].map(([id, fault]) => this.inject(id, fault, world.now + 3 * phaseTime))
+    const outage = { world, healthy: this.healthy, end: world.now + 3 * phaseTime }
+    const removals = [...this.faulty].map(([id, fault]) => injectLastingFault(outage, id, fault))
     // The time that a client has waited for an acknowledgement is measured from now.
     for (const id of this.healthy) this.acknowledgedAt.set(id, world.now)
     for (const id of this.healthy) this.keepWriting(id)
     this.keepPollingHealth()
 
-    const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runThirdPhase(phaseTime)
+    let hasServed = this.runAndCheckWrites(2 * phaseTime)
+    if (hasServed) hasServed = this.runThirdPhase(phaseTime)
     this.isWriting = false
     if (hasServed) {
       for (const remove of removals) remove()
@@ -159,46 +155,6 @@ class Outage<Simulated extends SimulatedNode> {
 
     if (hasServed) this.checkFaultyMembersReport(appliedBefore)
     return hasServed
-  }
-
-  /** Gives a member a lasting fault, and returns a function that removes it. `end` is when the last phase ends. */
-  private inject(id: NodeId, { type }: LastingFault, end: Milliseconds): () => void {
-    const node = this.context.world.node(id)
-    const diskFaults = node.disk.faults
-    const others = [...this.context.world.nodes.keys()].filter((other) => other !== id)
-    switch (type) {
-      case 'fullDisk':
-        diskFaults.capacity = 0
-        return () => {
-          diskFaults.capacity = undefined
-        }
-      case 'noDescriptors':
-        diskFaults.noDescriptors = true
-        return () => {
-          diskFaults.noDescriptors = false
-        }
-      case 'stalledDisk':
-        // The disk recovers by itself, just after the end, so that the last reports are checked while it still hangs.
-        node.diskStalledUntil = end + 1
-        return () => undefined
-      case 'deaf':
-        return this.cut(others.map((other) => `${other}>${id}`))
-      case 'mute':
-        return this.cut(others.map((other) => `${id}>${other}`))
-      case 'partial':
-        // The member can reach only the first of the healthy members.
-        return this.cut(this.healthy.slice(1).flatMap((other) => [`${id}>${other}`, `${other}>${id}`]))
-    }
-  }
-
-  /** Cuts the links, which are written `from>to`. Returns a function that restores them. */
-  private cut(names: readonly string[]): () => void {
-    const links = names.map((name) => this.context.world.link(name))
-    const impairment = { cut: true }
-    for (const link of links) link.impair(impairment)
-    return () => {
-      for (const link of links) link.restore(impairment)
-    }
   }
 
   /** Acts as a client of this member, and sends one write after another. `world.act` runs a call on its machine. */

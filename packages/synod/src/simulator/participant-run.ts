@@ -1,16 +1,19 @@
-import { majority, notPromise, present } from '../core/index.ts'
+import { majority, present } from '../core/index.ts'
 import type { Codec, Invariant, Milliseconds, NodeId, Ports, Protocol } from '../core/index.ts'
 import { admitAll, type ParticipantEnvironment, type Responds } from '../participant/index.ts'
-import { byzantineNode, byzantineSettings, type ByzantineSettings } from './byzantine.ts'
+import { byzantineNode } from './byzantine-node.ts'
+import { byzantineSettings, type ByzantineSettings } from './byzantine.ts'
 import { FaultOverlap } from './fault-overlap.ts'
 import { jsonCodec } from './json-codec.ts'
-import { decidedIndexes, LogProgress } from './log-progress.ts'
-import { ObservedParticipant, type ParticipantNode } from './observed-participant.ts'
+import { ObservedParticipant } from './observed-participant.ts'
+import type { ParticipantNode } from './participant-node.ts'
+import { ParticipantProgress } from './participant-progress.ts'
 import type { Json, Plan } from './plan/plan.ts'
-import { drawInput, inputsOf, invariantsOf, paceOf, type ProtocolDescription } from './protocol-description.ts'
+import { inputsOf, invariantsOf, type ProtocolDescription } from './protocol-description.ts'
 import { RequestHistory } from './requests.ts'
 import { SimulatedParticipant } from './simulated-participant.ts'
-import type { Answer, RunContext, Situation, SubjectRun } from './subject.ts'
+import type { Answer, Situation, SubjectRun } from './subject-run.ts'
+import type { RunContext } from './subject.ts'
 import { VirtualSignatures } from './virtual/virtual-signatures.ts'
 
 /**
@@ -29,11 +32,7 @@ const segmentBytes = 64 * 1024
  * - `world.node(id)` is the simulated machine on which it runs.
  *
  * The liveness check begins when the faults have ended. It chooses a quorum of nodes, the _core_, which must then make
- * progress. What counts as progress depends on the protocol:
- *
- * - If the protocol is a _log_, which makes a sequence of decisions, the core must decide a new request.
- * - Otherwise each core node gets one more input, and must then decide. The user can replace that condition with a
- *   function of their own, `description.settled`.
+ * progress. `ParticipantProgress` defines what counts as progress.
  */
 export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements SubjectRun<
   SimulatedParticipant<P, Message, Durable>,
@@ -53,29 +52,18 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly signatures = new VirtualSignatures()
   /** Measures whether any fault hit the protocol while it was at work. */
   private readonly overlap: FaultOverlap<SimulatedParticipant<P, Message, Durable>>
-  /** The nodes of the core that got one more input. */
-  private readonly askedOnceMore = new Set<NodeId>()
+  private readonly progress: ParticipantProgress<P, Message, Durable>
   /** The clients' requests and their results, if the description has `requests`. */
   private readonly requests: RequestHistory<SimulatedParticipant<P, Message, Durable>> | undefined
-  /**
-   * Finds out whether the protocol decides more than one index, by simulating a separate trial run. `isLog` resorts to
-   * this if neither the description nor the current run gives the answer.
-   */
-  private readonly decidesRepeatedlyInTrial: () => boolean
   private acceptedInputs = 0
-  /** Caches the answer of `isLog`, if the description does not give it. */
-  private cachedIsLog: boolean | undefined
-  /** The liveness check of a log, once it has begun. */
-  private logProgress: LogProgress | undefined
 
   constructor(
     description: ProtocolDescription<P, Message, Durable>,
     plan: Plan,
     context: RunContext<SimulatedParticipant<P, Message, Durable>>,
-    decidesRepeatedly: () => boolean,
+    decidesRepeatedlyInTrial: () => boolean,
   ) {
     this.description = description
-    this.decidesRepeatedlyInTrial = decidesRepeatedly
     this.requests = description.requests && new RequestHistory(description.requests.model, context)
     this.plan = plan
     this.context = context
@@ -83,6 +71,14 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     this.overlap = new FaultOverlap(context.world)
     this.invariants = invariantsOf(description)
     this.situations = description.situations ?? []
+    this.progress = new ParticipantProgress({
+      description,
+      world: context.world,
+      decidesRepeatedlyInTrial,
+      node: (id) => present(this.observed.get(id), `${id} was started`),
+      honestNodes: () => this.honestNodes(),
+      submit: (id, client, operation, answer) => this.submit(id, client, operation, answer),
+    })
   }
 
   /**
@@ -237,16 +233,12 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
 
   /** Whether a fault took effect while the protocol was at work. If none did, the run has tested little. */
   faultsOverlapped(): boolean | undefined {
-    const isUnfinished = !this.haveFinished(this.honestNodes())
+    const isUnfinished = !this.progress.haveFinished(this.honestNodes())
     return this.overlap.overlapped(isUnfinished)
   }
 
   private honestNodes(): readonly ParticipantNode<P['state']>[] {
     return [...this.observed.values()].filter(({ id }) => this.isHonest(id))
-  }
-
-  private observedNode(id: NodeId): ParticipantNode<P['state']> {
-    return present(this.observed.get(id), `${id} was started`)
   }
 
   /** Returns a minimal core, whose nodes depend on the seed, or undefined if too few nodes are working. */
@@ -280,91 +272,25 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   /**
-   * Whether the nodes outside the core are cut off completely, instead of being badly connected. A log needs that:
-   * without Pre-Vote and CheckQuorum, even a correct Raft can be held up forever by a node whose links work one way.
+   * Whether the nodes outside the core are cut off completely, instead of being badly connected. A replicated log needs
+   * that: without Pre-Vote and CheckQuorum, a node whose links work one way can hold up even a correct Raft forever.
    */
   isolatesCore(): boolean {
-    return this.isLog()
+    return this.progress.isLog()
   }
 
-  /**
-   * The extra time that the core gets. A simple log repairs only one entry per heartbeat. So for each entry that the
-   * slowest node may lack, this allows one `pace`, which is the protocol's time scale.
-   */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
-    if (!this.isLog()) return 0
-    const fewestDecided = Math.min(...core.map((id) => decidedIndexes([this.observedNode(id)]).size))
-    return Math.max(0, this.acceptedInputs - fewestDecided) * paceOf(this.description)
+    return this.progress.catchUpTime(core, this.acceptedInputs)
   }
 
-  /** Whether the liveness check treats the protocol as a log. It never does if the user has defined progress. */
-  private isLog(): boolean {
-    const { settled, decidesOnce, requests } = this.description
-    if (settled !== undefined) return false
-    if (decidesOnce !== undefined) return !decidesOnce
-
-    this.cachedIsLog ??= requests !== undefined || this.decidesManyInputs()
-    return this.cachedIsLog
-  }
-
-  /** Whether the protocol takes inputs, and decides more than one index in this run or in a trial run. */
-  private decidesManyInputs(): boolean {
-    if (inputsOf(this.description).size === 0) return false
-    return decidedIndexes(this.honestNodes()).size > 1 || this.decidesRepeatedlyInTrial()
-  }
-
-  private beginLogProgress(core: readonly NodeId[]): LogProgress {
-    const { world } = this.context
-    const { description } = this
-    const stream = world.draws.for('new requests')
-    return new LogProgress({
-      schedule: world.schedule,
-      pace: paceOf(description),
-      nodes: this.honestNodes(),
-      core: core.map((id) => this.observedNode(id)),
-      submitRequest: (id, served) => {
-        const { requests } = description
-        const operation = requests ? { request: requests.operation(stream) } : drawInput(description, stream)
-        const onResponse = (outcome: Answer): void => {
-          if (outcome === 'ok') served()
-        }
-        world.act(id, () => this.submit(id, 'new client', operation, onResponse))
-      },
-    })
-  }
-
-  /** Returns whether the core has made progress. The first call also submits the inputs that the core must act on. */
+  /** Returns whether the core has made progress. */
   settled(core: readonly NodeId[]): boolean {
-    if (this.isLog()) {
-      this.logProgress ??= this.beginLogProgress(core)
-      return this.logProgress.update()
-    }
-
-    for (const id of core) if (!this.askedOnceMore.has(id)) this.askOnceMore(id)
-    return this.haveFinished(core.map((id) => this.observedNode(id)))
-  }
-
-  /** Whether these nodes satisfy the description's `settled`, or by default, whether each has decided. */
-  private haveFinished(nodes: readonly ParticipantNode<P['state']>[]): boolean {
-    const settled = notPromise(this.description.settled?.(nodes), 'the function', 'settled')
-    return settled ?? nodes.every(({ decided }) => decided.length > 0)
-  }
-
-  private askOnceMore(id: NodeId): void {
-    const { world } = this.context
-    this.askedOnceMore.add(id)
-    const operation = drawInput(this.description, world.draws.for(`once more: ${id}`))
-    world.schedule.after(0, () => world.act(id, () => this.submit(id, 'once more', operation, () => undefined)))
+    return this.progress.update(core)
   }
 
   /** Describes a node for the message of a failed liveness check. */
   waitsFor(id: NodeId): string {
-    const node = this.observedNode(id)
-    const { state, decided } = node
-    const text = JSON.stringify(state) ?? 'unknown'
-    const shown = text.length > 300 ? `${text.slice(0, 300)}…` : text
-    const status = this.logProgress?.status(node) ?? (decided.length === 0 ? 'has not decided' : 'has decided')
-    return `${status}, its state is ${shown}`
+    return this.progress.statusText(id)
   }
 
   /** The final check: the results of the clients' requests must be linearizable. */

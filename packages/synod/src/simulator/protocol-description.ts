@@ -4,13 +4,13 @@ import type { Codec, Invariant, Milliseconds, NodeId, Protocol, RandomState, Sig
 import type { ParticipantEnvironment, Responds } from '../participant/index.ts'
 import type { ByzantineFaults } from './byzantine.ts'
 import { agreement, consensusInvariants, integrity } from './consensus-invariants.ts'
-import type { ParticipantNode } from './observed-participant.ts'
+import type { ParticipantNode } from './participant-node.ts'
 import { faultTypes } from './plan/draw-faults.ts'
 import { pick } from './plan/draws.ts'
 import type { FaultType } from './plan/faults.ts'
 import type { Json } from './plan/plan.ts'
 import type { Requests } from './requests.ts'
-import type { Situation } from './subject.ts'
+import type { Situation } from './subject-run.ts'
 
 /** The methods of a protocol that take one argument, except for those that every protocol has. */
 type InputMethod<P> = {

@@ -3,22 +3,30 @@ import { raftInvariants, type RaftView } from './raft-invariants.ts'
 
 // Checks that each of Raft's five safety properties reports its own violations, and nothing else.
 
-/**
- * Shows each invariant a sequence of node states, and returns the names of those that are violated. A state is written
- * as `a leads 2 [1x 2y] 1`: node a leads in term 2, has the entries x of term 1 and y of term 2, and commit index 1.
- */
-function violated(lines: readonly string[]): string[] {
-  const nodes = lines.map((line) => {
-    const [, id = '', role, term, entries = '', commit] = /(\w) (\w+) (\d) \[(.*)\] (\d)/.exec(line) ?? []
-    const log = (entries.match(/\w+/g) ?? []).map((entry) => ({ term: Number(entry[0]), command: entry[1] }))
-    const state = { isLeader: role === 'leads', currentTerm: Number(term), log, commitIndex: Number(commit) }
-    return { id, incarnation: 1, state }
-  })
+const statePattern = /(?<id>\w) (?<role>\w+) (?<term>\d) \[(?<entries>.*)\] (?<commit>\d)/
 
-  return raftInvariants((state: RaftView) => state).flatMap(({ name, watch }) => {
+/**
+ * Parses a node's state. In `a leads 2 [1x 2y] 1`, node a leads in term 2, has the entries x of term 1 and y of term 2,
+ * and has the commit index 1.
+ */
+function parseNode(text: string) {
+  const { id = '', role, term, entries = '', commit } = statePattern.exec(text)?.groups ?? {}
+  const entryTexts = entries === '' ? [] : entries.split(' ')
+  const log = entryTexts.map(([entryTerm, command]) => ({ term: Number(entryTerm), command }))
+  const state = { isLeader: role === 'leads', currentTerm: Number(term), log, commitIndex: Number(commit) }
+  return { id, incarnation: 1, state }
+}
+
+/** Shows each invariant these node states in order, and returns the names of the invariants that are violated. */
+function violated(lines: readonly string[]): string[] {
+  const nodes = lines.map(parseNode)
+  const invariants = raftInvariants((state: RaftView) => state)
+
+  const failing = invariants.filter(({ watch }) => {
     const check = watch()
-    return nodes.some((node) => check(node, nodes) !== undefined) ? name : []
+    return nodes.some((node) => check(node, nodes) !== undefined)
   })
+  return failing.map(({ name }) => name)
 }
 
 test.each([
@@ -46,7 +54,9 @@ test.each([
 })
 
 test('a view that lacks a field is an error', () => {
-  const [first] = raftInvariants(() => ({ currentTerm: 1, log: [], commitIndex: 0 }) as unknown as RaftView)
+  const incompleteView = { currentTerm: 1, log: [], commitIndex: 0 } as unknown as RaftView
+  const [invariant] = raftInvariants(() => incompleteView)
+  const check = invariant?.watch()
 
-  expect(() => first?.watch()({ id: 'a', incarnation: 1, state: null }, [])).toThrow('`isLeader`')
+  expect(() => check?.({ id: 'a', incarnation: 1, state: null }, [])).toThrow('`isLeader`')
 })

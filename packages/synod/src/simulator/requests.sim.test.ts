@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { assert, expect, test } from 'vitest'
 import { check, keyValue, Recorder } from '../history/index.ts'
 import { describeProtocol } from './describe-protocol.ts'
 import { shrink } from './plan/shrink.ts'
@@ -49,7 +49,6 @@ test('a report tells earlier requests from concurrent ones', () => {
 
   const verdict = check(recorder.history(), model)
 
-  expect(verdict.outcome === 'not-linearizable' && anomalyText(verdict, model)).toMatch(
-    /request 2 \(.*\) after request 1 \(.*\), concurrent with request 3/,
-  )
+  assert(verdict.outcome === 'not-linearizable')
+  expect(anomalyText(verdict, model)).toMatch(/request 2 \(.*\) after request 1 \(.*\), concurrent with request 3/)
 })

@@ -1,10 +1,11 @@
 import { assert, type NodeId, type RandomState } from '../core/index.ts'
 import { check, Recorder, type Call, type History, type Model, type Verdict } from '../history/index.ts'
 import { jsonOf } from './json-codec.ts'
-import type { ParticipantNode } from './observed-participant.ts'
+import type { ParticipantNode } from './participant-node.ts'
 import type { Json } from './plan/plan.ts'
 import type { SimulatedNode } from './simulated-node.ts'
-import type { Answer, RunContext } from './subject.ts'
+import type { Answer } from './subject-run.ts'
+import type { RunContext } from './subject.ts'
 import { valueText } from './value-text.ts'
 
 /** The argument of a protocol's `request` method. `id` is unique within a run. */

@@ -18,7 +18,9 @@ test('advancing in steps with an observer gives the same run', () => {
     ended: (_operation, outcome) => ended.push(outcome),
   })
 
-  for (let until = 0; run.now < plan.duration; until += 333.3) run.advance(until)
+  // The step is an odd one, so that it does not line up with the plan's times.
+  const step = 333.3
+  for (let until = 0; run.now < plan.duration; until += step) run.advance(until)
 
   expect(run.trace.hash).toBe(whole.trace.hash)
   expect(run.outcome()).toEqual(whole)
@@ -27,13 +29,14 @@ test('advancing in steps with an observer gives the same run', () => {
   for (const outcome of ['ok', 'rejected', 'unknown', 'unsent'] as const)
     expect(ended.filter((seen) => seen === outcome)).toHaveLength(whole.answers[outcome])
 
-  // It has seen that dropped frames never arrive.
+  // It has seen that dropped frames never arrive. A frame is an encoded message. Its `fate` is `cut` if a partition
+  // dropped it, and undefined if it was delivered normally.
   const cut = frames.filter(({ fate }) => fate === 'cut')
   const lost = frames.filter(({ fate }) => fate === 'lost')
   expect(cut.length).toBeGreaterThan(0)
   for (const { arrivals } of [...cut, ...lost]) expect(arrivals).toEqual([])
 
-  // It has seen every frame that was randomly lost, duplicated or corrupted.
+  // It has seen every frame that was randomly lost, duplicated or corrupted. The outcome lists those as `deviations`.
   const deviating = frames.filter(({ fate }) => fate !== undefined && fate !== 'cut')
   const fates = deviating.map(({ from, to, number, fate }) => ({ link: `${from}>${to}`, frame: number, fate }))
   expect(fates).toEqual(whole.deviations)

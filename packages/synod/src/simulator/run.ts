@@ -1,26 +1,19 @@
-import {
-  messageOf,
-  notPromise,
-  present,
-  violationOf,
-  type Halt,
-  type Invariant,
-  type Milliseconds,
-  type NodeId,
-  type Watch,
-} from '../core/index.ts'
+import { messageOf, present, type Halt, type Milliseconds, type NodeId } from '../core/index.ts'
 import { Administrator } from './administrator.ts'
 import { declareCheck, type Check, type CheckContext } from './check.ts'
-import { Clients, type ClientObserver, type OutcomeCounts } from './clients.ts'
+import { Clients, type ClientObserver } from './clients.ts'
 import { FaultInjector } from './fault-injector.ts'
+import { InvariantWatcher } from './invariant-watcher.ts'
 import { checkProgress } from './liveness.ts'
 import { declareOutageChecks, runOutage } from './outage.ts'
+import type { Outcome, Violation } from './outcome.ts'
 import { declareSlowdownChecks, runSlowdown } from './slowdown.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
 import { frailNodesOf } from './plan/strikes.ts'
 import { Striker } from './strikes/striker.ts'
-import type { Figure, Situation, Subject, SubjectRun } from './subject.ts'
+import type { SubjectRun } from './subject-run.ts'
+import type { Subject } from './subject.ts'
 import { Trace } from './trace.ts'
 import type { Deviation } from './virtual/virtual-link.ts'
 import type { VirtualNode } from './virtual/virtual-node.ts'
@@ -29,57 +22,6 @@ import type { SimulatedNode } from './simulated-node.ts'
 
 /** A client gives up on an operation after this multiple of the subject's time scale. */
 const clientTimeoutPaces = 20
-
-/** A failed invariant or check. */
-export interface Violation {
-  /** The name of the invariant or check. */
-  readonly invariant: string
-  readonly message: string
-  /** The simulated time, in milliseconds. */
-  readonly at: Milliseconds
-  /** The number of events up to the violation. */
-  readonly event: number
-}
-
-/** The result of a run. */
-export interface Outcome {
-  /** The first violation, or undefined if the run passed. */
-  readonly violation: Violation | undefined
-  /** Whether the run reached its end and the final checks were run. */
-  readonly judged: boolean
-  /** The hash of all events. Identical runs have the same hash. */
-  readonly trace: Trace
-  /** The simulated time, in milliseconds. */
-  readonly simulated: Milliseconds
-  /** The number of client operations with each outcome. */
-  readonly answers: OutcomeCounts
-  /** The number of admin operations with each outcome. */
-  readonly errands: OutcomeCounts
-  /** The names of the coverage goals that were reached. */
-  readonly reached: readonly string[]
-  /** How often each type of fault took effect, and how often each type of admin operation succeeded. */
-  readonly fired: ReadonlyMap<string, number>
-  /** The planned types of faults and admin operations that never took effect. */
-  readonly silent: readonly string[]
-  /**
-   * Whether a fault took effect while the protocol had work in progress. If not, the run has tested little. Not set if
-   * the plan has no faults, or if the subject does not measure this.
-   */
-  readonly faultsOverlapped?: boolean
-  /** The individual messages that were lost, duplicated or corrupted. */
-  readonly deviations: readonly Deviation[]
-  /**
-   * The liveness check's core, and how many milliseconds it took to make progress. Undefined if the check did not pass
-   * or did not run.
-   */
-  readonly progress: { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined
-  /** The members that the plan's outage hit. Not set if there was no outage. */
-  readonly minority?: readonly NodeId[]
-  /** The subject's own measurements of the run. */
-  readonly figures: readonly Figure[]
-  /** The invariants and other checks by name, each with whether it was in force, so that it could have failed. */
-  readonly checks?: ReadonlyMap<string, boolean>
-}
 
 /** Options for `simulate`. */
 export interface RunOptions {
@@ -155,8 +97,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly striker: Striker<Simulated> | undefined
   private readonly clients: Clients<Simulated, Node>
   private readonly administrator: Administrator<Simulated, Node>
-  /** The enabled invariants, each with the function that checks it in this run. */
-  private readonly watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
+  /** Checks the enabled invariants, and tracks the coverage goals. */
+  private readonly watcher: InvariantWatcher<Node>
   /**
    * Every check by name, with whether it has been "in force": the run has reached the situation that the check
    * examines, so a bug would have made it fail.
@@ -171,16 +113,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Fails if a process stops by itself, and no injected fault explains that. */
   private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
-  /** The invariants whose preconditions have not held yet. */
-  private notYetInForce: readonly Invariant<Node>[]
-  /** The coverage goals that have not been reached yet. */
-  private unreachedGoals: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
-  /** The names of the coverage goals that have been reached. */
-  private readonly reached: string[] = []
   /** The single messages that random faults have lost, duplicated or corrupted so far. */
   private readonly deviations: Deviation[] = []
-  /** The invariants' view of each node that has one. It differs from the node's simulated machine, in `world`. */
-  private readonly nodes: Node[] = []
   /** Whether the final checks of the clients' history are skipped. */
   private readonly unjudged: boolean
   private readonly isEnabled: (check: string) => boolean
@@ -232,10 +166,12 @@ export class Run<Simulated extends SimulatedNode, Node> {
       declareSlowdownChecks(this.checkContext)
     }
     for (const { name } of this.subjectRun.invariants) declareCheck(this.checkContext, name)
-    const invariants = this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name))
-    this.notYetInForce = invariants
-    this.watches = invariants.map(({ name, watch }) => ({ name, watch: watch() }))
-    this.unreachedGoals = this.subjectRun.situations.map(({ name, watch }) => ({ name, watch: watch() }))
+    this.watcher = new InvariantWatcher({
+      invariants: this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name)),
+      goals: this.subjectRun.situations,
+      markInForce: (name) => void this.checks.set(name, true),
+      fail: (name, message) => this.fail(name, message),
+    })
 
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.subjectRun)
     this.clients = new Clients(this.world, this.subjectRun, subject.pace * clientTimeoutPaces, observer)
@@ -264,7 +200,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     return new Striker({
       world,
-      target: present(subjectRun.strikeTarget, `${subject.name} supports strikes`),
+      system: present(subjectRun.strikeTarget, `${subject.name} supports strikes`),
       faultInjector,
       end: plan.duration,
       // The nodes whose disks may be damaged.
@@ -333,7 +269,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       simulated: world.now,
       answers: this.clients.outcomes,
       errands: this.administrator.outcomes,
-      reached: this.reached,
+      reached: this.watcher.reachedGoals,
       fired,
       silent: [...plannedTypes].filter((type) => !fired.has(type)),
       ...(faultsOverlapped !== undefined && { faultsOverlapped }),
@@ -470,9 +406,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
     // `member` is the machine's process, or undefined after a crash. `halted` is set if it has stopped by itself.
     const isUp = machine.member !== undefined && machine.halted === undefined
 
-    // The observer normally learns of a change at the end of this method. In these two cases we return before that, so
-    // tell it now.
-    if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
+    // The observer normally learns of a change at the end of this method. If we return before that, tell it now.
+    const returnsEarly = this.violation !== undefined || !isUp
+    if (returnsEarly) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
     if (this.violation !== undefined) return
 
     this.haltCheck.markInForce()
@@ -487,7 +423,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     const node = this.subjectRun.node(id)
     this.observer.changed?.(id, node)
-    if (node !== undefined) this.checkInvariantsAndGoals(node)
+    if (node !== undefined) this.watcher.check(node)
   }
 
   /** A process has stopped by itself. That is a violation, unless the system under test allows it for this reason. */
@@ -497,33 +433,5 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     // A member that finds its disk to be an older copy stops, and its peers repair it after a restart.
     if (code === 'reverted') this.faultInjector.supervise(machine)
-  }
-
-  private checkInvariantsAndGoals(node: Node): void {
-    if (!this.nodes.includes(node)) this.nodes.push(node)
-    this.markInvariantsInForce(node)
-
-    for (const { name, watch } of this.watches) {
-      const message = violationOf(watch(node, this.nodes), 'the invariant', name)
-      if (message !== undefined) {
-        this.fail(name, message)
-        return
-      }
-    }
-
-    for (const goal of this.unreachedGoals) {
-      if (!notPromise(goal.watch(node, this.nodes), 'the coverage goal', goal.name)) continue
-      this.reached.push(goal.name)
-      this.unreachedGoals = this.unreachedGoals.filter((other) => other !== goal)
-    }
-  }
-
-  /** An invariant is in force from the first time that its precondition holds, or at once if it has none. */
-  private markInvariantsInForce(node: Node): void {
-    for (const invariant of this.notYetInForce) {
-      if (invariant.precondition?.(node, this.nodes) === false) continue
-      this.checks.set(invariant.name, true)
-      this.notYetInForce = this.notYetInForce.filter((other) => other !== invariant)
-    }
   }
 }

@@ -4,7 +4,8 @@ import { between } from './plan/draws.ts'
 import type { Slowdown } from './plan/faults.ts'
 import { slowdownText } from './plan/plan-text.ts'
 import type { SimulatedNode } from './simulated-node.ts'
-import type { Service, SubjectRun } from './subject.ts'
+import type { Service } from './service.ts'
+import type { SubjectRun } from './subject-run.ts'
 import type { World } from './world.ts'
 
 type SlowdownChecks = Readonly<Record<'progress' | 'leader', Check>>

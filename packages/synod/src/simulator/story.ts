@@ -3,7 +3,7 @@ import { adminOperationText, bottleneckText, deviationText, faultText, lastingFa
 import type { Plan } from './plan/plan.ts'
 import { strikeText } from './plan/strike-text.ts'
 import { simulate } from './run.ts'
-import type { Administration, Subject } from './subject.ts'
+import type { Subject } from './subject.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 import { logText, valueText } from './value-text.ts'
 
@@ -15,13 +15,16 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   plan: Plan,
 ): string[] {
+  const describeAdmin = (operation: unknown): string =>
+    subject.administration?.describe(operation) ?? valueText(operation)
+
   // Begin with what the plan lists. Its `strikes` are faults that events trigger, and `errands` are admin operations.
   const events: { readonly at: Milliseconds; readonly text: string }[] = [
     ...plan.faults.map((fault) => ({ at: fault.at, text: `fault: ${faultText(fault, plan.nodes)}` })),
     ...(plan.strikes ?? []).map((strike) => ({ at: strike.at, text: strikeText(strike) })),
     ...plan.errands.map((admin) => ({
       at: admin.at,
-      text: `administrator ${adminOperationText(admin, (operation) => describeOperation(subject.administration, operation))}`,
+      text: `administrator ${adminOperationText(admin, describeAdmin)}`,
     })),
     ...plan.operations.map(({ at, client, node, operation }) => ({
       at,
@@ -47,8 +50,4 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   // messages that it causes at the same time.
   const lines = events.filter(({ at }) => at <= endTime).toSorted((a, b) => a.at - b.at)
   return [...conditions, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
-}
-
-function describeOperation(administration: Administration | undefined, operation: unknown): string {
-  return administration?.describe(operation) ?? valueText(operation)
 }

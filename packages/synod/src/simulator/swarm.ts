@@ -12,12 +12,13 @@ import {
   drawLongPartition,
   drawSharedSlowDisks,
   faultTypes,
-  roundUpToTenth,
 } from './plan/draw-faults.ts'
+import { drawFinalPhase } from './plan/draw-final-phase.ts'
+import { delayUntilAFault, drawOperations } from './plan/draw-operations.ts'
 import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
-import { between, chance, Draws, exponential, pick, shuffled, within, type Duration } from './plan/draws.ts'
-import { lastingFaultTypes, type FaultType, type LastingFault, type Slowdown } from './plan/faults.ts'
-import type { AdminOperation, ClientOperation, Plan } from './plan/plan.ts'
+import { between, chance, Draws, pick, roundUpToTenth, shuffled, type Duration } from './plan/draws.ts'
+import type { FaultType } from './plan/faults.ts'
+import type { AdminOperation, Plan } from './plan/plan.ts'
 import { frailNodesOf } from './plan/strikes.ts'
 import type { Subject } from './subject.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -151,7 +152,8 @@ function isApplicable(
   type: FaultType,
   { runsMembers, hasFastFailover }: { readonly runsMembers: boolean; readonly hasFastFailover: boolean },
 ): boolean {
-  return runsMembers || !memberOnlyFaults.has(type) || (type === 'flapping' && hasFastFailover)
+  if (type === 'flapping' && hasFastFailover) return true
+  return runsMembers || !memberOnlyFaults.has(type)
 }
 
 /**
@@ -183,7 +185,7 @@ function drawTimes(
 ): Pick<Plan, 'latency' | 'diskTime' | 'syncTime' | 'skew'> {
   const times = draws.for('swarm: times')
 
-  return {
+  const delays: Pick<Plan, 'latency' | 'diskTime' | 'syncTime'> = {
     latency: pick<Duration>(times, [
       { kind: 'uniform', min: 0.1, max: roundUpToTenth(pace * between(times, 0.001, 0.02)) },
       { kind: 'exponential', min: 0.1, mean: roundUpToTenth(pace * between(times, 0.001, 0.01)) },
@@ -194,10 +196,11 @@ function drawTimes(
       { kind: 'uniform', min: 0.1, max: 2 },
       { kind: 'exponential', min: 0.2, mean: roundUpToTenth(pace / 200) },
     ]),
-    skew: Object.fromEntries(
-      chance(times, 0.5) ? nodes.map((id) => [id, Math.round(between(times, 0, 1e7))] as const) : [],
-    ),
   }
+
+  const skewedNodes = chance(times, 0.5) ? nodes : []
+  const skew = Object.fromEntries(skewedNodes.map((id) => [id, Math.round(between(times, 0, 1e7))]))
+  return { ...delays, skew }
 }
 
 /** Two runs in three have strikes, if the subject supports them. */
@@ -221,106 +224,6 @@ function drawErrands<Simulated extends SimulatedNode, Node>(
   const frail = frailNodesOf({ faults, strikes: drawnStrikes?.strikes ?? [] })
   if (drawnStrikes === undefined) return drawAdminOperations(subject, draws, nodes, duration, frail)
   return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes.adminTimes, frail)
-}
-
-/**
- * For a protocol that decides once: delays all operations, so that the first comes either during a fault or just before
- * it. The decision takes only a few round trips, and would otherwise be over before the first fault begins.
- */
-function delayUntilAFault(
-  draws: Draws,
-  { operations, faults, duration }: Plan,
-  pace: Milliseconds,
-): Plan['operations'] {
-  const stream = draws.for('swarm: first operation')
-  // Choose among the faults in the first half of the run. The later ones then test whether the decision is remembered.
-  const early = faults.filter(({ at }) => at < duration / 2)
-  const [first] = operations
-  if (first === undefined || early.length === 0) return operations
-
-  const fault = pick(stream, early)
-  const isDuringFault = 'for' in fault && chance(stream, 0.5)
-  const offset = isDuringFault ? between(stream, 0, fault.for) : -between(stream, 0, pace / 25)
-  const delay = Math.max(0, Math.round(fault.at + offset) - first.at)
-
-  const delayed = operations.map((operation) => ({ ...operation, at: operation.at + delay }))
-  return delayed.filter(({ at }) => at < duration)
-}
-
-/** A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. */
-function drawFinalPhase<Simulated extends SimulatedNode, Node>(
-  subject: Subject<Simulated, Node>,
-  draws: Draws,
-  { nodes, settings, errands }: Pick<Plan, 'nodes' | 'settings' | 'errands'>,
-  without: Exclusions,
-): Pick<Plan, 'outage' | 'slowdown'> {
-  const slowdownProbability = subject.needsSlowdown?.({ settings, errands }) === true ? 1 : 0.25
-  if (subject.outages !== true || without === 'all') return {}
-
-  const outage = drawOutage(draws, nodes.length, without)
-  if (outage.length > 0) return { outage }
-
-  const slowdown = without.includes('slowDisk') ? undefined : drawSlowdown(draws, subject.pace, slowdownProbability)
-  return slowdown === undefined ? {} : { slowdown }
-}
-
-/**
- * One plan in four ends with an outage, in which each member of the largest possible minority gets a lasting fault. In
- * most outages, the leader is among them.
- */
-function drawOutage(draws: Draws, nodeCount: number, without: readonly string[]): LastingFault[] {
-  const stream = draws.for('swarm: outage')
-  if (!chance(stream, 0.25)) return []
-
-  const hitsLeader = chance(stream, 0.7)
-  const faults = Array.from({ length: Math.floor((nodeCount - 1) / 2) }, (_, i): LastingFault => ({
-    type: pick(stream, lastingFaultTypes),
-    role: i === 0 && hitsLeader ? 'leader' : 'follower',
-  }))
-
-  // `deaf`, `mute` and `partial` are not fault types that `without` can name, so they are left out with `partition`.
-  const isFaultType = (type: string): boolean => faultTypes.some((known) => known === type)
-  return faults.filter(({ type }) => !without.includes(isFaultType(type) ? type : 'partition'))
-}
-
-/** Gives a plan a final slowdown of all disks with this probability. Its syncs take up to three election timeouts. */
-function drawSlowdown(draws: Draws, pace: Milliseconds, probability: number): Slowdown | undefined {
-  const stream = draws.for('swarm: slowdown')
-  if (!chance(stream, probability)) return undefined
-  return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
-}
-
-/** Generates the operations of one to six clients, each as a Poisson process. `load` is in operations per second. */
-function drawOperations<Simulated extends SimulatedNode, Node>(
-  subject: Subject<Simulated, Node>,
-  draws: Draws,
-  nodes: readonly NodeId[],
-  duration: Milliseconds,
-  load: number | undefined,
-): ClientOperation[] {
-  const stream = draws.for('swarm: load')
-  const clients = within(stream, 1, 6)
-  const perSecond = load ?? between(stream, 0.5, 20) * (1000 / subject.pace)
-  const meanInterval = (1000 * clients) / perSecond
-
-  const operations: ClientOperation[] = []
-  for (let i = 0; i < clients; i++) {
-    const client = `client${i + 1}`
-    const clientStream = draws.for(`swarm: ${client}`)
-    for (
-      let at = exponential(clientStream) * meanInterval;
-      at < duration;
-      at += exponential(clientStream) * meanInterval
-    ) {
-      operations.push({
-        at: Math.round(at),
-        client,
-        node: pick(clientStream, nodes),
-        operation: subject.operation(clientStream),
-      })
-    }
-  }
-  return operations
 }
 
 function byTime<Event extends { readonly at: Milliseconds }>(events: readonly Event[]): Event[] {

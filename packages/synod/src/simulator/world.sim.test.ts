@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../../test/fixtures/member/tally-cluster.ts'
+import { idleProcess } from '../../test/fixtures/simulator/idle-world.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
@@ -14,24 +15,18 @@ test('both sides repeat the handshake after a halted node restarts', () => {
     nodes: ['a', 'b'],
     // A process that only connects to both nodes, and accepts and records each handshake (`greeted`).
     member: (id, ports) => ({
-      codec: { protocol: 'none' },
+      ...idleProcess,
       diskId: id,
       options: { cluster: 'c' },
       open: (opened) => {
         ports.links.reconfigure({ a: '', b: '' })
         opened(id)
       },
-      alarm: () => undefined,
-      flush: () => undefined,
-      arrived: () => undefined,
       greeted: ({ from, to }, answer) => {
         greetings.add(`${from} to ${to}`)
         const noRefusal = undefined
         answer(noRefusal)
       },
-      refused: () => undefined,
-      connected: () => undefined,
-      introduce: () => undefined,
     }),
   })
 
@@ -48,7 +43,7 @@ test('both sides repeat the handshake after a halted node restarts', () => {
   expect(greetings).toEqual(new Set(['a to b', 'b to a']))
 })
 
-test('a handshake does not survive the end of the peer while the node is paused', () => {
+test('a paused node ignores the handshake response of a peer that has since lost power', () => {
   const cluster = new TallyCluster({ engine: 'raft' })
   cluster.startAll()
   cluster.run(1000)
@@ -60,7 +55,7 @@ test('a handshake does not survive the end of the peer while the node is paused'
   cluster.powerCut('a')
   cluster.run(1000)
 
-  // c has handled a's response only after a's end, so it must not consider itself connected to a.
+  // c has handled a's response only after a's power cut, so it must not consider itself connected to a.
   expect([...cluster.node('c').welcomedBy]).toEqual(['b'])
 })
 

@@ -10,9 +10,9 @@ import {
   type NodeId,
   type Ports,
   type RandomState,
-  type Refusal,
 } from '../core/index.ts'
 import { Copies } from './copies.ts'
+import { Handshakes } from './handshakes.ts'
 import type { Bottleneck } from './plan/bottlenecks.ts'
 import { Draws, draw, type Duration } from './plan/draws.ts'
 import type { FaultName } from './plan/faults.ts'
@@ -55,6 +55,9 @@ const defaults = {
   syncTime: { kind: 'uniform', min: 0.05, max: 0.3 },
 } as const satisfies Record<string, Duration>
 
+/** The `detail` in the trace of an event that its kind, time and node describe fully. */
+const noDetail = 0
+
 /** A frame that leaves a node. */
 export interface SentFrame {
   readonly from: NodeId
@@ -67,24 +70,6 @@ export interface SentFrame {
   /** What a fault did to it. */
   readonly fate: Deviation['fate'] | 'cut' | undefined
 }
-
-/** A handshake in progress, by which `node` connects to `peer`. */
-interface Handshake<Simulated extends SimulatedNode> {
-  readonly node: VirtualNode<Simulated>
-  /** The incarnation of `node` that began the handshake. */
-  readonly nodeLife: number
-  readonly peer: VirtualNode<Simulated>
-  readonly linkToPeer: VirtualLink
-  readonly linkFromPeer: VirtualLink
-  /** How often `linkToPeer` had been reset when the handshake began. */
-  readonly resets: number
-  /** Whether both processes are still the ones that were running when the handshake began. */
-  readonly bothLive: () => boolean
-  readonly retryLater: () => void
-}
-
-/** Milliseconds before a handshake that was blocked or deferred is retried. */
-const handshakeRetryAfter = 50
 
 /**
  * A simulated cluster. It runs production code on virtual disks, links and clocks, and the same seed always gives the
@@ -110,6 +95,7 @@ export class World<Simulated extends SimulatedNode> {
   readonly draws: Draws
   readonly bottlenecks: VirtualBottlenecks
   private readonly frameCopies = new Copies()
+  private readonly handshakes: Handshakes<Simulated>
   /** A hash of all events, by which two runs are compared. */
   readonly trace: Trace
   readonly nodes: Map<NodeId, VirtualNode<Simulated>> = new Map()
@@ -135,6 +121,14 @@ export class World<Simulated extends SimulatedNode> {
     this.draws = new Draws(options.seed)
     this.bottlenecks = new VirtualBottlenecks(options.bottlenecks ?? [], this.draws)
     this.trace = options.trace ?? new Trace()
+    this.handshakes = new Handshakes({
+      schedule: this.schedule,
+      nodes: this.nodes,
+      linkBetween: (node, to) => this.linkBetween(node, to),
+      isCut: (link) => this.isLinkCut(link),
+      arrivalTime: (sender, link) => this.transmit(sender, link, 0) + link.latency(),
+      runAt: (node, life, sender, action) => this.enter(node, life, traced.start, sender.number, action),
+    })
     for (const id of options.nodes) this.add(id)
   }
 
@@ -152,10 +146,8 @@ export class World<Simulated extends SimulatedNode> {
 
     const skew = this.options.skew?.(id) ?? 0
     if (skew > 0) this.count('skew')
-    // The last argument is called when the node's alarm clock rings.
-    const node: VirtualNode<Simulated> = new VirtualNode(id, this.nodes.size, disk, this.schedule, skew, () =>
-      this.enter(node, node.life, traced.alarm, 0, () => node.member?.alarm()),
-    )
+    const onAlarm = (): void => this.enter(node, node.life, traced.alarm, noDetail, () => node.member?.alarm())
+    const node: VirtualNode<Simulated> = new VirtualNode(id, this.nodes.size, disk, this.schedule, skew, onAlarm)
     this.nodes.set(id, node)
 
     for (const other of this.nodes.keys()) {
@@ -203,6 +195,10 @@ export class World<Simulated extends SimulatedNode> {
     return present(links.get(to), 'there is a link to each node')
   }
 
+  private isLinkCut(link: VirtualLink): boolean {
+    return link.isCut || this.cut.has(link.name)
+  }
+
   /** Returns whether the node's process is running. */
   isUp(id: NodeId): boolean {
     const node = this.nodes.get(id)
@@ -235,7 +231,8 @@ export class World<Simulated extends SimulatedNode> {
   /** Starts or restarts a node's process. */
   start(id: NodeId): void {
     const node = this.node(id)
-    const life = ++node.life
+    node.life++
+    const { life } = node
     node.halted = undefined
     // A member that halted was never killed, so its connections and queued events are discarded here.
     this.disconnect(node)
@@ -251,8 +248,8 @@ export class World<Simulated extends SimulatedNode> {
     member.open((opened) => {
       if (opened === undefined || !node.lives(life)) return
       for (const other of this.nodes.keys()) {
-        this.connect(id, other)
-        this.connect(other, id)
+        this.handshakes.connect(id, other)
+        this.handshakes.connect(other, id)
       }
     })
     this.endTurn(node, life)
@@ -299,7 +296,7 @@ export class World<Simulated extends SimulatedNode> {
   private reportClosed(node: VirtualNode<Simulated>, peer: VirtualNode<Simulated>): void {
     const { member, life } = peer
     const link = this.linkBetween(node, peer.id)
-    if (member?.options.fastFailover !== true || link.isCut || this.cut.has(link.name)) return
+    if (member?.options.fastFailover !== true || this.isLinkCut(link)) return
 
     const { handshakes } = link
     const closing = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
@@ -374,7 +371,7 @@ export class World<Simulated extends SimulatedNode> {
   /** Runs `call` as an event on a node. Does nothing if the node is down. */
   act(id: NodeId, call: () => void): void {
     const node = this.node(id)
-    if (node.member !== undefined) this.enter(node, node.life, traced.operation, 0, call)
+    if (node.member !== undefined) this.enter(node, node.life, traced.operation, noDetail, call)
   }
 
   /** Call this from each step of a node's state machine. It blocks the node for the time that its bottleneck sets. */
@@ -416,7 +413,7 @@ export class World<Simulated extends SimulatedNode> {
         // `worldTime` is the simulated time, plus the time that the node has already spent in the current event.
         const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
-        const completion = new LocalEvent(this, node, life, traced.disk, 0, complete)
+        const completion = new LocalEvent(this, node, life, traced.disk, noDetail, complete)
         this.schedule.add(Math.max(at, node.diskStalledUntil), completion)
       },
       happened: (operation, written) => {
@@ -473,7 +470,8 @@ export class World<Simulated extends SimulatedNode> {
     const before = node.contacts ?? {}
     node.contacts = contacts
     for (const id of node.welcomedBy) if (!(id in contacts)) node.welcomedBy.delete(id)
-    for (const id of Object.keys(contacts)) if (!(id in before)) this.schedule.after(0, () => this.connect(node.id, id))
+    for (const id of Object.keys(contacts))
+      if (!(id in before)) this.schedule.after(0, () => this.handshakes.connect(node.id, id))
   }
 
   /**
@@ -481,7 +479,7 @@ export class World<Simulated extends SimulatedNode> {
    */
   private requireHandshake(node: VirtualNode<Simulated>, peer: NodeId): void {
     const wasConnected = this.nodes.get(peer)?.welcomedBy.delete(node.id) === true
-    if (wasConnected) this.schedule.after(handshakeRetryAfter, () => this.connect(peer, node.id))
+    if (wasConnected) this.handshakes.connectLater(peer, node.id)
   }
 
   /** Returns false if there is no connection. A frame that the network drops counts as sent. */
@@ -517,88 +515,6 @@ export class World<Simulated extends SimulatedNode> {
     channel: Channel = 'urgent',
   ): Milliseconds {
     return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes, channel === 'urgent')
-  }
-
-  // Handshakes
-  //
-  // `connect` sends a hello to the peer, `sendHandshakeResponse` carries the peer's answer back, and `finishHandshake`
-  // acts on it. The trace records both arrivals under the kind `traced.start`.
-
-  /** Starts a handshake from `from` to `to`, and retries until it is accepted or permanently refused. */
-  private connect(from: NodeId, to: NodeId): void {
-    const node = this.nodes.get(from)
-    const peer = this.nodes.get(to)
-    if (from === to || node === undefined || peer === undefined || node.welcomedBy.has(to)) return
-
-    // The handshake belongs to these two incarnations, and is dropped when either of them ends.
-    const nodeLife = node.life
-    const peerLife = peer.life
-    const bothLive = (): boolean => node.lives(nodeLife) && peer.lives(peerLife)
-
-    // Both processes must be running. The node must also have read its disk, and must want to reach this peer.
-    const { member } = node
-    const diskId = member?.diskId
-    if (member === undefined || diskId === undefined || node.contacts?.[to] === undefined) return
-    if (peer.member === undefined || !bothLive()) return
-
-    const linkToPeer = this.linkBetween(node, to)
-    const linkFromPeer = this.linkBetween(peer, from)
-    const retryLater = (): void =>
-      this.schedule.after(handshakeRetryAfter, () => {
-        if (bothLive()) this.connect(from, to)
-      })
-    if (linkToPeer.isCut || linkFromPeer.isCut || this.cut.has(linkToPeer.name) || this.cut.has(linkFromPeer.name)) {
-      retryLater()
-      return
-    }
-
-    const { resets } = linkToPeer
-    const { cluster } = member.options
-    const { protocol } = member.codec
-    const contact = node.contacts[from] ?? ''
-    // How far the peer's journal had got when this node last heard from it. Runs from older replay files omit that.
-    const lastSeen = member.lastSeen?.(to)
-    // The hello includes the node's own address. Without one, it has the smallest valid address: only a format version.
-    const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
-
-    // The hello travels to the peer, whose process accepts or refuses it by calling `respond`.
-    const handshake = { node, nodeLife, peer, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
-    const respond = (refusal: Refusal | undefined): void => {
-      // Count the new connection for `reportClosed`. Runs from older replay files do not count their connections.
-      if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
-      this.sendHandshakeResponse(handshake, refusal)
-    }
-    this.schedule.at(this.transmit(node, linkToPeer, 0) + linkToPeer.latency(), () => {
-      if (!bothLive()) return
-      this.enter(peer, peerLife, traced.start, node.number, () => peer.member?.greeted(hello, respond))
-    })
-  }
-
-  /** Carries the peer's response back to the node that began the handshake. No `refusal` means that it has accepted. */
-  private sendHandshakeResponse(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
-    const { node, nodeLife, peer, linkFromPeer, bothLive, retryLater } = handshake
-    this.schedule.at(this.transmit(peer, linkFromPeer, 0) + linkFromPeer.latency(), () => {
-      if (!bothLive()) return
-      // The process hears of every refusal. Only `busy` is temporary, so only then is the handshake repeated.
-      if (refusal?.code === 'busy') retryLater()
-      this.enter(node, nodeLife, traced.start, peer.number, () => this.finishHandshake(handshake, refusal))
-    })
-  }
-
-  /** Tells the node's process whether it is connected. This runs as an event of the node, so a pause may delay it. */
-  private finishHandshake(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
-    const { node, peer, linkToPeer, resets, bothLive } = handshake
-    if (refusal !== undefined) {
-      node.member?.refused(peer.id, refusal)
-      return
-    }
-
-    // If the link was reset in the meantime, this handshake is void, and the reset has begun a new one.
-    if (linkToPeer.resets !== resets) return
-    // The peer may have ended while this node was paused. The node's process still hears that it was accepted, but it
-    // cannot send to the peer's next process without a new handshake.
-    if (bothLive()) node.welcomedBy.add(peer.id)
-    node.member?.connected(peer.id)
   }
 
   /** @deprecated Use `deliver`. */

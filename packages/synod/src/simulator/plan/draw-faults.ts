@@ -4,12 +4,13 @@
 // `draws.for(purpose)` returns a separate random stream for each purpose. From a stream, `between` draws a real number,
 // `within` an integer, and `exponential` a positive number with mean 1.
 
-import { choose, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Subject } from '../subject.ts'
 import type { AddedNode } from './admin-operations.ts'
-import { drawLinks, drawPartition, linksBetween } from './draw-links.ts'
-import { between, chance, exponential, pick, shuffled, within, type Draws } from './draws.ts'
+import { linksBetween } from './draw-links.ts'
+import { drawFault } from './draw-single-fault.ts'
+import { between, chance, exponential, roundUpToTenth, shuffled, within, type Draws } from './draws.ts'
 import { destructiveFaults, type Fault, type FaultType } from './faults.ts'
 
 /** Each fault type's typical frequency per minute at pace 1000, in runs that have this type. */
@@ -98,7 +99,8 @@ export function drawFaults<Simulated extends SimulatedNode, Node>(
     // Drawn even if the type could hit no node, so that the later types get the same random numbers.
     const wanted = chance(mix, typeProbability)
     const candidates = candidatesFor(type)
-    if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
+    const lacksDisk = diskFaults.has(type) && !subject.durable
+    if (!wanted || candidates.length === 0 || lacksDisk) continue
 
     const stream = draws.for(`swarm: ${type}`)
     const meanInterval = meanIntervalOf(type, subject.pace, intensity)
@@ -171,94 +173,4 @@ export function drawLongPartition(draws: Draws, nodes: readonly NodeId[], durati
   const length = Math.round(duration * between(stream, 0.2, 0.67))
   const at = Math.round(between(stream, 0, duration - length))
   return [{ type: 'partition', at, for: length, shape: 'halves', links }]
-}
-
-/** What a single fault depends on. */
-interface FaultContext {
-  /** All nodes, between which a fault may hit links. */
-  readonly nodes: readonly NodeId[]
-  /** The nodes that a fault of this type may hit. */
-  readonly candidates: readonly NodeId[]
-  /** The nodes that may lose durable data. A blackout spares their power. */
-  readonly frail: readonly NodeId[]
-  readonly pace: Milliseconds
-}
-
-/** Generates one fault of this type, as a list. The list is empty if there is no link that the fault could hit. */
-function drawFault(
-  stream: RandomState,
-  type: FaultType,
-  at: Milliseconds,
-  { nodes, candidates, frail, pace }: FaultContext,
-): Fault[] {
-  // A fault begins `at` a time, and lasts `for` about three paces on average.
-  const period = { at, for: Math.round(pace * (0.1 + 3 * exponential(stream))) }
-  const node = pick(stream, candidates)
-  const onNode = { ...period, node }
-  const onSomeLinks = (fault: (links: readonly string[]) => Fault): Fault[] => {
-    const links = drawLinks(stream, nodes)
-    return links.length === 0 ? [] : [fault(links)]
-  }
-
-  switch (type) {
-    case 'partition': {
-      if (nodes.length < 2) return []
-      const [shape, links] = drawPartition(stream, nodes)
-      return links.length === 0 ? [] : [{ type, ...period, shape, links }]
-    }
-    case 'loss':
-    case 'duplication':
-    case 'corruption':
-      return onSomeLinks((links) => ({ type, ...period, share: Math.round(between(stream, 1, 40)) / 100, links }))
-    case 'reordering':
-      return onSomeLinks((links) => ({ type, ...period, links }))
-    case 'latency':
-      return onSomeLinks((links) => ({
-        type,
-        ...period,
-        latency: { kind: 'exponential', min: 0.1, mean: roundUpToTenth(pace * between(stream, 0.02, 0.5)) },
-        links,
-      }))
-    case 'flapping':
-      return onSomeLinks((links) => ({
-        type,
-        ...period,
-        every: roundUpToTenth(pace * between(stream, 0.06, 1)),
-        links,
-      }))
-    case 'drift':
-      return [{ type, ...onNode, rate: Math.round(1000 * between(stream, 0.8, 1.25)) / 1000 }]
-    case 'jump':
-      return [{ type, at, node, by: Math.round(pace * between(stream, 0.1, 5)) }]
-    case 'slow':
-      return [{ type, ...onNode, turn: roundUpToTenth(pace * between(stream, 0.001, 0.01)) }]
-    case 'powerCut':
-      return [{ type, ...onNode, operations: chance(stream, 0.7) ? within(stream, 1, 12) : 0 }]
-    case 'bitFlip':
-      return [{ type, ...onNode, flips: within(stream, 1, 8) }]
-    case 'unreadable':
-      return [{ type, ...onNode, blocks: within(stream, 1, 3) }]
-    case 'fullDisk':
-      return [{ type, ...onNode, spare: choose(stream, 20_000) }]
-    case 'slowDisk':
-      return [{ type, ...onNode, syncTime: roundUpToTenth(pace * between(stream, 0.02, 2)) }]
-    case 'blackout':
-      return [{ type, ...period, except: frail }]
-    case 'revert':
-      return [{ type, ...onNode, age: Math.round(pace * 8 * exponential(stream)) }]
-    case 'truncation':
-    case 'stall':
-    case 'crash':
-    case 'wipe':
-    case 'misdirectedWrite':
-    case 'failingSync':
-    case 'noDescriptors':
-    case 'stalledDisk':
-      return [{ type, ...onNode }]
-  }
-}
-
-/** Rounds up to a tenth of a millisecond. */
-export function roundUpToTenth(time: Milliseconds): Milliseconds {
-  return Math.ceil(time * 10) / 10
 }

@@ -25,6 +25,7 @@ export function linksBetween(groups: readonly (readonly NodeId[])[]): string[] {
 /** Returns a random way to divide the nodes (its shape), and the links that it cuts. */
 export function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [PartitionShape, string[]] {
   const order = shuffled(stream, nodes)
+  // Some shapes single out one node, `chosen`, and one divides the nodes into two groups.
   const [chosen = '', ...rest] = order
   const firstGroupSize = within(stream, 1, Math.max(1, order.length - 1))
   const fromChosen = rest.map((other) => `${chosen}>${other}`)

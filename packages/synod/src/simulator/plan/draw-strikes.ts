@@ -42,14 +42,14 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
   const allowsMembershipChanges = chance(random, 0.6)
   const allowsDiskDamage = frail.length > 0 && chance(random, 0.7)
   const allowedPatterns = patterns.filter(
-    ({ damages: damagesDisk, changes: needsMembershipChange }) =>
+    ({ damagesDisk, needsMembershipChange }) =>
       (allowsDiskDamage || !damagesDisk) && (allowsMembershipChanges || !needsMembershipChange),
   )
   const chosenPatterns = [
     // One pattern is always chosen, so that the list is never empty.
     pick(random, allowedPatterns),
     // Add every pattern that waits for a membership change, and each of the others with a chance of one half.
-    ...allowedPatterns.filter(({ changes: needsMembershipChange }) => needsMembershipChange || chance(random, 0.5)),
+    ...allowedPatterns.filter(({ needsMembershipChange }) => needsMembershipChange || chance(random, 0.5)),
   ]
 
   const strikes: Strike[] = []
@@ -61,11 +61,7 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
       time += pacesBetween(0.3, 1.5)
     }
 
-    const {
-      pattern: generateSteps,
-      damages: damagesDisk,
-      changes: needsMembershipChange,
-    } = pick(random, chosenPatterns)
+    const { pattern: generateSteps, damagesDisk, needsMembershipChange } = pick(random, chosenPatterns)
     // Start the change one millisecond after the strike, when the strike is already waiting for it.
     if (needsMembershipChange) adminTimes.push(time + 1)
 

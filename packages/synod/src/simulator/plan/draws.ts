@@ -89,6 +89,11 @@ export function within(stream: RandomState, min: number, max: number): number {
   return min + choose(stream, max - min + 1)
 }
 
+/** Rounds a drawn time up to a tenth of a millisecond. */
+export function roundUpToTenth(time: Milliseconds): Milliseconds {
+  return Math.ceil(time * 10) / 10
+}
+
 /** Returns true with this probability. */
 export function chance(stream: RandomState, probability: number): boolean {
   return random(stream) < probability

@@ -40,7 +40,8 @@ export class EndlessInstant extends Error {
  * The simulator's event queue, which also keeps the simulated time. Events happen in order of time, and those at the
  * same time in the order in which they were scheduled.
  *
- * The queue is a binary heap: the event at index `i` happens before its children at `2i + 1` and `2i + 2`.
+ * The queue is a binary heap: the event at index `i` happens before its children at `2i + 1` and `2i + 2`. Each
+ * `?? 0` on its arrays only satisfies the compiler. This is the simulator's innermost loop, so it has no assertions.
  */
 export class Schedule {
   now: Milliseconds = 0

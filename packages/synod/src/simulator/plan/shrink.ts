@@ -1,11 +1,20 @@
-import { present, type Milliseconds, type NodeId } from '../../core/index.ts'
-import { bottlenecksAmong } from './bottlenecks.ts'
+import { present, type Milliseconds } from '../../core/index.ts'
 import type { Fault } from './faults.ts'
 import type { Plan } from './plan.ts'
 import { frailNodesOf, type Strike } from './strikes.ts'
-import { simulate, type Outcome, type Violation } from '../run.ts'
+import type { Outcome, Violation } from '../outcome.ts'
+import { simulate } from '../run.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
+import {
+  addedNodeIds,
+  gapsLongestFirst,
+  roundTimes,
+  selectEvents,
+  withEventsMovedEarlier,
+  withoutNode,
+  withoutOrphanedNodes,
+} from './plan-edits.ts'
 
 /** Options for `shrink`. */
 export interface ShrinkOptions {
@@ -66,7 +75,6 @@ export function shrink<Simulated extends SimulatedNode, Node>(
 const lists = ['operations', 'faults', 'strikes', 'errands', 'deviations', 'bottlenecks'] as const
 /** The lists whose events have a time. */
 const timedLists = ['operations', 'faults', 'strikes', 'errands'] as const
-type Timed = Pick<Plan, (typeof timedLists)[number]>
 
 /** The most gaps between planned events that one call of `shortenGaps` tries to shorten. */
 const gapsTriedMax = 20
@@ -213,8 +221,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
     // A final check, such as linearizability, does not say when the run went wrong. So as long as the run gets as far
     // as the final checks (it is `judged`), halve it, down to the subject's time scale, `pace`.
-    while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace)
-      if (!this.tryEndingAt(this.plan.duration / 2)) return
+    while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace) {
+      const stillFails = this.tryEndingAt(this.plan.duration / 2)
+      if (!stillFails) return
+    }
   }
 
   /** Tries to end the plan at this time, and to skip the liveness check. Returns whether the plan still fails. */
@@ -302,17 +312,11 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     // Try the longest gap first, then the second longest of the resulting plan, and so on. This way, a gap that cannot
     // be shortened is not tried again.
     for (let rank = 0; rank < gapsTriedMax && !this.shouldStop(); rank++) {
-      const { operations, faults, strikes, errands } = this.plan
-      const gap = gapsLongestFirst([...operations, ...faults, ...(strikes ?? []), ...errands])[rank]
+      const gap = gapsLongestFirst(this.plan)[rank]
       if (gap === undefined || gap.length < 4 * pace) return
 
-      // Everything after the gap moves forward, so that the gap becomes two paces long.
-      const shift = Math.floor(gap.length - 2 * pace)
-      const earlier = <E extends { at: Milliseconds }>(event: E): E =>
-        event.at > gap.from ? { ...event, at: event.at - shift } : event
-      const duration = this.plan.duration - shift
-      const all = { operations: operations.map(earlier), faults: faults.map(earlier), errands: errands.map(earlier) }
-      this.tryChange({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
+      // The gap becomes two paces long.
+      this.tryPlan(withEventsMovedEarlier(this.plan, { after: gap.from, by: Math.floor(gap.length - 2 * pace) }))
     }
   }
 
@@ -363,82 +367,4 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 function seedsToTry(steps: number): number {
   if (steps < 3000) return 8
   return steps < 16_000 ? 4 : 1
-}
-
-/** Returns the intervals between consecutive events, including the one from time 0 to the first. */
-function gapsLongestFirst(
-  events: readonly { readonly at: Milliseconds }[],
-): { readonly from: Milliseconds; readonly length: Milliseconds }[] {
-  const times = [0, ...events.map(({ at }) => at).toSorted((a, b) => a - b)]
-  const gaps = times.slice(1).map((at, i) => {
-    const from = times[i] ?? 0
-    return { from, length: at - from }
-  })
-  return gaps.toSorted((a, b) => b.length - a.length)
-}
-
-function selectEvents(plan: Plan, wanted: (event: { readonly at: Milliseconds }) => boolean): Timed {
-  const { operations, faults, strikes, errands } = plan
-  return {
-    operations: operations.filter(wanted),
-    faults: faults.filter(wanted),
-    ...(strikes && { strikes: strikes.filter(wanted) }),
-    errands: errands.filter(wanted),
-  }
-}
-
-/** Rounds an event's time and duration to 100 ms. A duration never becomes 0. */
-function roundTimes(event: { at: Milliseconds; for?: Milliseconds }): { at: Milliseconds; for?: Milliseconds } {
-  const coarse = (time: Milliseconds): Milliseconds => Math.round(time / 100) * 100
-  return event.for === undefined
-    ? { at: coarse(event.at) }
-    : { at: coarse(event.at), for: Math.max(100, coarse(event.for)) }
-}
-
-/** The machines that the plan's admin operations add to the cluster. */
-function addedNodeIds({ errands }: Plan): NodeId[] {
-  return errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
-}
-
-/**
- * If an admin operation of the plan `before` is missing from `plan`, the nodes that it would have added never exist.
- * Returns `plan` without the events of those nodes.
- */
-function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
-  const stillAdded = addedNodeIds(plan)
-  const orphans = addedNodeIds(before).filter((id) => !stillAdded.includes(id))
-  const next = orphans.reduce(withoutNode, plan)
-
-  // Removing a node may remove further admin operations, and so orphan more nodes.
-  return addedNodeIds(next).length === stillAdded.length ? next : withoutOrphanedNodes(next, before)
-}
-
-/** Returns the plan without this node, and without everything that involves it. */
-function withoutNode(plan: Plan, removed: NodeId): Plan {
-  const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== removed)
-  const touches = (link: string): boolean => link.split('>').includes(removed)
-
-  const faults = plan.faults.flatMap((fault): Fault[] => {
-    if ('node' in fault) return fault.node === removed ? [] : [fault]
-    if ('except' in fault) return [{ ...fault, except: fault.except.filter((id) => id !== removed) }]
-    if (!('links' in fault)) return [fault]
-    const links = fault.links.filter((link) => !touches(link))
-    return links.length === 0 ? [] : [{ ...fault, links }]
-  })
-
-  return {
-    ...plan,
-    nodes: plan.nodes.filter((id) => id !== removed),
-    skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== removed)),
-    faults,
-    ...(plan.strikes && { strikes: plan.strikes.filter(({ frail }) => frail !== removed) }),
-    operations: plan.operations.filter(({ node }) => node !== removed),
-    errands: plan.errands.flatMap((operation) => {
-      const nodes = operation.nodes.filter((id) => id !== removed)
-      const addsNode = operation.newcomers.some(({ id }) => id === removed)
-      return nodes.length === 0 || addsNode ? [] : [{ ...operation, nodes }]
-    }),
-    deviations: plan.deviations.filter(({ link }) => !touches(link)),
-    ...(plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, others) }),
-  }
 }

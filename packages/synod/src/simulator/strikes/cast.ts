@@ -13,7 +13,7 @@ export class Cast {
   /** The member at which the latest moment that the strike waited for has happened. The strike's runner sets it. */
   actor: NodeId | undefined
   /** The system under test, which knows the roles that change during a run. */
-  private readonly target: Pick<StrikeTarget, 'roles'>
+  private readonly system: Pick<StrikeTarget, 'roles'>
   /** The member whose disk the strike may damage. */
   private readonly frail: NodeId | undefined
   /** The leader at the time when the strike began. */
@@ -21,11 +21,11 @@ export class Cast {
   /** A random voter other than `firstLeader` and `frail`. It stays the same throughout the strike. */
   private readonly follower: NodeId | undefined
 
-  constructor(target: Pick<StrikeTarget, 'roles'>, frail: NodeId | undefined, stream: RandomState) {
-    this.target = target
+  constructor(system: Pick<StrikeTarget, 'roles'>, frail: NodeId | undefined, stream: RandomState) {
+    this.system = system
     this.frail = frail
 
-    const { leader, voters } = target.roles()
+    const { leader, voters } = system.roles()
     const followers = voters.filter((id) => id !== leader && id !== frail)
     this.firstLeader = leader
     this.follower = followers.length === 0 ? undefined : pick(stream, followers)
@@ -43,12 +43,12 @@ export class Cast {
       // These roles follow the current state of the cluster.
       case 'leader':
       case 'candidate':
-        return this.target.roles()[role]
+        return this.system.roles()[role]
       // If the cluster has no learner, or no voter that is being removed, the follower stands in.
       case 'learner':
-        return this.target.roles().learners[0] ?? this.follower
+        return this.system.roles().learners[0] ?? this.follower
       case 'leaving':
-        return this.target.roles().leaving[0] ?? this.follower
+        return this.system.roles().leaving[0] ?? this.follower
     }
   }
 

@@ -35,7 +35,7 @@ export class HeldFrames<Simulated extends SimulatedNode> {
   constructor(world: World<Simulated>) {
     this.world = world
     // The world calls `onFrame` for every frame, and sends the frame over its link only if the result is true.
-    world.onFrame = (from, to, bytes) => this.holds.size === 0 || this.intercept(from, to, bytes)
+    world.onFrame = (from, to, bytes) => this.intercept(from, to, bytes)
   }
 
   /**
@@ -54,6 +54,8 @@ export class HeldFrames<Simulated extends SimulatedNode> {
 
   /** Adds a frame to the holds that apply to it. Returns true if the frame should still travel over its link now. */
   private intercept(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
+    if (this.holds.size === 0) return true
+
     const { world } = this
     const link = `${from}>${to}`
 

@@ -12,14 +12,12 @@ import type { StrikeTarget } from './strike-target.ts'
 // A _strike_ is a script of faults in a simulated run, such as "when a leader is elected, cut its links for a second".
 // Each step of the script has an action. An action names members by role, such as `leader`, and its field `for` says
 // how long its effect lasts. The role `frail` is the one member whose disk this strike may damage.
-//
-// Note that `action.target` is the role at which an action is aimed, but `context.target` is the system under test.
 
 /** What strikes need from their run. */
 export interface StrikeContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
   /** The system under test. */
-  readonly target: StrikeTarget
+  readonly system: StrikeTarget
   readonly faultInjector: FaultInjector<Simulated>
   /** The time at which all faults of the run end. */
   readonly end: Milliseconds
@@ -70,12 +68,13 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     // To simplify a failing run, the simulator moves strikes to other times. The strike should still get the same
     // random numbers then, so its stream is named after its last step, and not after its time.
     this.stream = context.world.draws.for(`strike ${JSON.stringify(strike.steps.at(-1))}`)
-    this.cast = new Cast(context.target, strike.frail, this.stream)
+    this.cast = new Cast(context.system, strike.frail, this.stream)
   }
 
   perform(action: Action): void {
     const { world, end } = this.context
     const nameOf = (role: Role): string => this.cast.memberOf(role) ?? 'nobody'
+    // In the run's log, "strike" takes the place of a node's name.
     world.options.log?.('strike', 'info', actionText(action, nameOf), undefined)
 
     switch (action.type) {
@@ -96,7 +95,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
         return this.releases.forEach((release) => release())
       case 'truncation':
         // The member's journal loses the data of its last few syncs.
-        return this.crashFrailMember(action.for, (id) => this.context.target.loseSyncs(id, action.syncs))
+        return this.crashFrailMember(action.for, (id) => this.context.system.loseSyncs(id, action.syncs))
       case 'copy':
         return this.crashFrailMember(action.for, (id) => this.copyDisk(id))
       case 'revert':
@@ -131,7 +130,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
 
   /** Blocks a member's state machine, while the rest of the member keeps running. */
   private stallApply(action: ActionOf<'stalledApply'>): void {
-    const { world, target: system } = this.context
+    const { world, system } = this.context
     const id = this.cast.memberOf(action.target)
     if (id === undefined || !world.isUp(id)) return
 
@@ -205,7 +204,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   }
 
   private copyDisk(id: NodeId): void {
-    const { world, target: system } = this.context
+    const { world, system } = this.context
     this.diskCopy = { files: world.node(id).disk.copy(), isTolerated: system.diskCopied(id) }
   }
 
@@ -226,7 +225,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     const successor = this.cast.memberOf(action.target)
 
     if (leader !== undefined && successor !== undefined && successor !== leader)
-      this.context.target.transfer(leader, successor)
+      this.context.system.transfer(leader, successor)
   }
 
   /** Schedules `count` requests to one member, at a fixed interval. The member's clients take turns sending them. */

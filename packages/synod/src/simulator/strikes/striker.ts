@@ -38,7 +38,7 @@ export class Striker<Simulated extends SimulatedNode> {
   constructor(context: StrikeContext<Simulated>) {
     this.context = context
     this.heldFrames = new HeldFrames(context.world)
-    context.target.onMoment((moment, id) => this.onMoment(moment, id))
+    context.system.onMoment((moment, id) => this.onMoment(moment, id))
   }
 
   /** Makes a strike begin at its planned time. */
@@ -113,8 +113,8 @@ export class Striker<Simulated extends SimulatedNode> {
   }
 
   private readEverywhere(): void {
-    const { world, target } = this.context
-    for (const id of world.nodes.keys()) if (world.isUp(id)) target.read(id)
+    const { world, system } = this.context
+    for (const id of world.nodes.keys()) if (world.isUp(id)) system.read(id)
   }
 
   private countMoment(moment: Moment): void {

@@ -1,0 +1,142 @@
+import type { Milliseconds, NodeId, Refusal } from '../core/index.ts'
+import type { Schedule } from './plan/schedule.ts'
+import type { SimulatedNode } from './simulated-node.ts'
+import type { VirtualLink } from './virtual/virtual-link.ts'
+import type { VirtualNode } from './virtual/virtual-node.ts'
+
+/** What handshakes need from the simulated world. A link is one direction between two nodes. */
+interface HandshakeWorld<Simulated extends SimulatedNode> {
+  readonly schedule: Schedule
+  readonly nodes: ReadonlyMap<NodeId, VirtualNode<Simulated>>
+  linkBetween(from: VirtualNode<Simulated>, to: NodeId): VirtualLink
+  isCut(link: VirtualLink): boolean
+  /** Sends an empty message over the link now, and returns the time at which it arrives. */
+  arrivalTime(sender: VirtualNode<Simulated>, link: VirtualLink): Milliseconds
+  /** Handles a message from `sender` as an event of the node's incarnation `life`, once the node is free. */
+  runAt(node: VirtualNode<Simulated>, life: number, sender: VirtualNode<Simulated>, action: () => void): void
+}
+
+/** A handshake in progress, by which `node` connects to `peer`. */
+interface Handshake<Simulated extends SimulatedNode> {
+  readonly node: VirtualNode<Simulated>
+  /** The incarnation of `node` that began the handshake. */
+  readonly nodeLife: number
+  readonly peer: VirtualNode<Simulated>
+  readonly linkToPeer: VirtualLink
+  readonly linkFromPeer: VirtualLink
+  /** How often `linkToPeer` had been reset when the handshake began. */
+  readonly resets: number
+  /** Whether both processes are still the ones that were running when the handshake began. */
+  readonly bothLive: () => boolean
+  readonly retryLater: () => void
+}
+
+/** Milliseconds before a handshake that was blocked or deferred is retried. */
+const retryAfter = 50
+
+/** The smallest valid address: only a format version. */
+const emptyContact = '{"v":1}'
+
+/**
+ * Simulates the handshakes after which a node may send to a peer. `connect` sends a hello to the peer, `sendResponse`
+ * carries the peer's response back, and `finish` acts on it.
+ *
+ * A node is a machine. Its `member` is the process that runs on it, and `life` is that process's incarnation number.
+ * Its `contacts` are the addresses of the peers that it wants to reach, and `welcomedBy` lists those that have accepted
+ * its handshake.
+ */
+export class Handshakes<Simulated extends SimulatedNode> {
+  private readonly world: HandshakeWorld<Simulated>
+
+  constructor(world: HandshakeWorld<Simulated>) {
+    this.world = world
+  }
+
+  /** Calls `connect` after the delay of a retry. */
+  connectLater(from: NodeId, to: NodeId): void {
+    this.world.schedule.after(retryAfter, () => this.connect(from, to))
+  }
+
+  /** Starts a handshake from `from` to `to`, and retries until it is accepted or permanently refused. */
+  connect(from: NodeId, to: NodeId): void {
+    const { world } = this
+    const node = world.nodes.get(from)
+    const peer = world.nodes.get(to)
+    if (from === to || node === undefined || peer === undefined) return
+    const isConnected = node.welcomedBy.has(to)
+    if (isConnected) return
+
+    // The handshake belongs to these two incarnations, and is dropped when either of them ends.
+    const nodeLife = node.life
+    const peerLife = peer.life
+    const bothLive = (): boolean => node.lives(nodeLife) && peer.lives(peerLife)
+
+    // The node must have read its disk, which gives it its `diskId`, and must want to reach this peer.
+    const { member } = node
+    const diskId = member?.diskId
+    if (member === undefined || diskId === undefined || node.contacts?.[to] === undefined) return
+    // Both processes must be running.
+    if (peer.member === undefined || !bothLive()) return
+
+    const linkToPeer = world.linkBetween(node, to)
+    const linkFromPeer = world.linkBetween(peer, from)
+    const retryLater = (): void =>
+      world.schedule.after(retryAfter, () => {
+        if (bothLive()) this.connect(from, to)
+      })
+    if (world.isCut(linkToPeer) || world.isCut(linkFromPeer)) {
+      retryLater()
+      return
+    }
+
+    const { resets } = linkToPeer
+    const { cluster } = member.options
+    const { protocol } = member.codec
+    const ownContact = node.contacts[from] ?? ''
+    const contact = ownContact === '' ? emptyContact : ownContact
+    // How far the peer's journal had got when this node last heard from it. Runs from older replay files omit that.
+    const lastSeen = member.lastSeen?.(to)
+    const hello = { cluster, from, to, diskId, protocol, contact, lastSeen }
+
+    // The hello travels to the peer, whose process accepts or refuses it by calling `respond`.
+    const handshake = { node, nodeLife, peer, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
+    const respond = (refusal: Refusal | undefined): void => {
+      // Count the new connection, so that the world ignores the end of an older one. Runs from older replay files do
+      // not count their connections.
+      if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
+      this.sendResponse(handshake, refusal)
+    }
+    world.schedule.at(world.arrivalTime(node, linkToPeer), () => {
+      if (!bothLive()) return
+      world.runAt(peer, peerLife, node, () => peer.member?.greeted(hello, respond))
+    })
+  }
+
+  /** Carries the peer's response back to the node that began the handshake. No `refusal` means that it has accepted. */
+  private sendResponse(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
+    const { world } = this
+    const { node, nodeLife, peer, linkFromPeer, bothLive, retryLater } = handshake
+    world.schedule.at(world.arrivalTime(peer, linkFromPeer), () => {
+      if (!bothLive()) return
+      // The process hears of every refusal. Only `busy` is temporary, so only then is the handshake repeated.
+      if (refusal?.code === 'busy') retryLater()
+      world.runAt(node, nodeLife, peer, () => this.finish(handshake, refusal))
+    })
+  }
+
+  /** Tells the node's process whether it is connected. This runs as an event of the node, so a pause may delay it. */
+  private finish(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
+    const { node, peer, linkToPeer, resets, bothLive } = handshake
+    if (refusal !== undefined) {
+      node.member?.refused(peer.id, refusal)
+      return
+    }
+
+    // If the link was reset in the meantime, this handshake is void, and the reset has begun a new one.
+    if (linkToPeer.resets !== resets) return
+    // The peer may have ended while this node was paused. The node's process still hears that it was accepted, but it
+    // cannot send to the peer's next process without a new handshake.
+    if (bothLive()) node.welcomedBy.add(peer.id)
+    node.member?.connected(peer.id)
+  }
+}

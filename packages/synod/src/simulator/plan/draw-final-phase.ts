@@ -1,0 +1,53 @@
+import type { Milliseconds } from '../../core/index.ts'
+import { faultTypes } from './draw-faults.ts'
+import { between, chance, pick, type Draws } from './draws.ts'
+import { lastingFaultTypes, type LastingFault, type Slowdown } from './faults.ts'
+import type { Plan } from './plan.ts'
+import type { Subject } from '../subject.ts'
+import type { SimulatedNode } from '../simulated-node.ts'
+
+// Chooses how a simulated run ends, after its liveness check. `subject` is the system under test, and `without` lists
+// the types of faults that the user has turned off. `draws.for(purpose)` returns a separate random stream.
+
+/** A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. */
+export function drawFinalPhase<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  { nodes, settings, errands }: Pick<Plan, 'nodes' | 'settings' | 'errands'>,
+  without: readonly string[] | 'all',
+): Pick<Plan, 'outage' | 'slowdown'> {
+  const slowdownProbability = subject.needsSlowdown?.({ settings, errands }) === true ? 1 : 0.25
+  if (subject.outages !== true || without === 'all') return {}
+
+  const outage = drawOutage(draws, nodes.length, without)
+  if (outage.length > 0) return { outage }
+
+  const slowdown = without.includes('slowDisk') ? undefined : drawSlowdown(draws, subject.pace, slowdownProbability)
+  return slowdown === undefined ? {} : { slowdown }
+}
+
+/**
+ * One plan in four ends with an outage, in which each member of the largest possible minority gets a lasting fault. In
+ * most outages, the leader is among them.
+ */
+function drawOutage(draws: Draws, nodeCount: number, without: readonly string[]): LastingFault[] {
+  const stream = draws.for('swarm: outage')
+  if (!chance(stream, 0.25)) return []
+
+  const hitsLeader = chance(stream, 0.7)
+  const faults = Array.from({ length: Math.floor((nodeCount - 1) / 2) }, (_, i): LastingFault => ({
+    type: pick(stream, lastingFaultTypes),
+    role: i === 0 && hitsLeader ? 'leader' : 'follower',
+  }))
+
+  // `deaf`, `mute` and `partial` are not fault types that `without` can name, so they are left out with `partition`.
+  const isFaultType = (type: string): boolean => faultTypes.some((known) => known === type)
+  return faults.filter(({ type }) => !without.includes(isFaultType(type) ? type : 'partition'))
+}
+
+/** Gives a plan a final slowdown of all disks with this probability. Its syncs take up to three election timeouts. */
+function drawSlowdown(draws: Draws, pace: Milliseconds, probability: number): Slowdown | undefined {
+  const stream = draws.for('swarm: slowdown')
+  if (!chance(stream, probability)) return undefined
+  return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
+}

@@ -1,0 +1,66 @@
+import { chance, pick } from '../draws.ts'
+import type { Role } from '../strikes.ts'
+import type { Pattern } from './pattern.ts'
+
+// Patterns for strikes (scripted sequences of faults) in which old messages arrive after a restart or an election.
+//
+// The step `hold` delays the messages that are sent within `window` between a `group` and the other members, until a
+// `release` step. With `copies`, they also arrive on time. `firstLeader` is the member that led when the strike began,
+// and `follower` is one other voter.
+//
+// A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. With `of`, the event
+// counts only at that member. The step's fault lasts `for` milliseconds, while the next step already begins.
+//
+// The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
+// suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
+
+/** Messages from or to the leader arrive after it has restarted or been replaced. By then, it often leads again. */
+export const messagesFromThePast: Pattern = (generator) => {
+  const { stream, pace } = generator
+  const direction = pick(stream, ['both', 'both', 'in', 'out'] as const)
+  // The leader's messages are held for this long before it is interrupted.
+  const window = generator.time(0.12, 0.3)
+  const interruption = chance(stream, 0.7) ? generator.restart('leader', generator.brief()) : generator.election()
+
+  return [
+    generator.requests(pick<Role>(stream, ['leader', 'follower'])),
+    { type: 'hold', group: ['leader'], direction, window, copies: chance(stream, 0.5), for: 4 * pace },
+    { after: window, ...interruption },
+    // Give the leadership back to the first leader, and then let the old messages arrive.
+    { on: 'elected', after: generator.time(0.3, 0.6), type: 'transfer', target: 'firstLeader' },
+    { after: generator.time(0.01, 0.5), type: 'release' },
+    generator.requests('leader'),
+  ]
+}
+
+/** A follower's messages arrive after it has restarted, and so do the responses to them. */
+export const followerFromThePast: Pattern = (generator) => [
+  generator.hold({ group: ['follower'], direction: pick(generator.stream, ['both', 'in', 'out'] as const) }),
+  generator.requests('follower'),
+  { after: generator.brief(), ...generator.restart('follower', generator.brief()) },
+  { on: 'started', of: 'follower', ...generator.requests('follower') },
+  { after: generator.brief(), type: 'release' },
+]
+
+/**
+ * A member restarts twice, so both new processes number their requests alike. The second process then gets the
+ * responses that were meant for the first.
+ */
+export const responsesAcrossRestarts: Pattern = (generator) => {
+  const { pace } = generator
+  const uptime = generator.time(0.4, 0.9)
+
+  return [
+    { type: 'reads', for: 3 * pace },
+    // The first new process sends requests. Copies of its messages, and of the responses, are held back.
+    generator.restart('follower', 1),
+    { type: 'hold', group: ['follower'], direction: 'both', window: uptime, copies: true, for: 3 * pace },
+    { on: 'started', of: 'follower', ...generator.requests('follower') },
+    // The second new process sends requests too.
+    { after: uptime, ...generator.restart('follower', 1) },
+    { on: 'started', of: 'follower', after: generator.time(0.1, 0.5), ...generator.requests('follower') },
+    // It receives no fresh responses for a while, and the held ones are released.
+    { type: 'partition', group: ['follower'], direction: 'in', resets: false, for: generator.time(0.3, 0.6) },
+    { after: generator.time(0.05, 0.3), type: 'release' },
+  ]
+}
