@@ -9,6 +9,7 @@ test('a transfer is made once, and a failed one is rolled back', async () => {
     const bank = replicas.replica()
     const { open, transfer } = bank.commands
     const rent = { id: 'rent', from: 1, to: 2, cents: 30n }
+    // Opens the accounts 0 to 9.
     await open({ upTo: 10, cents: 100n })
 
     expect(await transfer(rent)).toBe('transferred')
@@ -16,7 +17,9 @@ test('a transfer is made once, and a failed one is rolled back', async () => {
     await expect(transfer({ ...rent, id: 'lost', to: 10 })).rejects.toThrow('account 10 does not exist')
     await expect(transfer({ ...rent, id: 'much', cents: 71n })).rejects.toThrow('has only 70 cents')
 
-    const state = await bank.read(({ accounts, history }) => [accounts.get(1), accounts.get(2), history.size])
-    expect(state).toEqual([{ cents: 70n }, { cents: 130n }, 2])
+    // Only the rent has been paid. The history lists it once for each of the two accounts.
+    expect(await bank.read(({ accounts }) => accounts.get(rent.from))).toEqual({ cents: 70n })
+    expect(await bank.read(({ accounts }) => accounts.get(rent.to))).toEqual({ cents: 130n })
+    expect(await bank.read(({ history }) => history.size)).toBe(2)
   })
 })

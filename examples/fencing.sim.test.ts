@@ -3,8 +3,11 @@ import { simulateCluster, type World } from 'synod/server/testing'
 import { expect, test } from 'vitest'
 import { Account, runWorker } from './fencing.ts'
 
+// Two workers take a lock before they add to one account. A worker that is paused may lose the lock without noticing,
+// so only a fencing token keeps its late write from overwriting a deposit.
+
 /** Runs two workers for 30 simulated seconds, and checks that each deposit has added 1 to the balance. */
-async function deposit(world: World, usesToken: boolean): Promise<void> {
+async function deposit(world: World, { usesToken }: { usesToken: boolean }): Promise<void> {
   const account = new Account()
   for (const name of ['worker-1', 'worker-2'])
     void world.process(name, async () => runWorker(world.connect(), account, usesToken))
@@ -18,16 +21,17 @@ async function deposit(world: World, usesToken: boolean): Promise<void> {
 }
 
 test('without faults, workers that ignore the fencing token seem correct', async () => {
-  const run = simulateCluster({ seeds: 1, faults: [] }, async (world) => deposit(world, false))
+  const run = simulateCluster({ seeds: 1, faults: [] }, async (world) => deposit(world, { usesToken: false }))
   await expect(run).resolves.toMatchObject({ faults: 0 })
 })
 
 test('with pauses, workers that ignore the fencing token lose a deposit', async () => {
-  const run = simulateCluster({ seeds: 200, faults: ['pause'] }, async (world) => deposit(world, false))
+  const run = simulateCluster({ seeds: 200, faults: ['pause'] }, async (world) => deposit(world, { usesToken: false }))
+  // The error has the failed check, followed by the faults that led to it.
   await expect(run).rejects.toThrow(/a deposit was lost[^]*pause at worker/)
 })
 
 test('workers that send the fencing token lose nothing', async () => {
-  const run = simulateCluster({ seeds: 5, faults: ['pause'] }, async (world) => deposit(world, true))
+  const run = simulateCluster({ seeds: 5, faults: ['pause'] }, async (world) => deposit(world, { usesToken: true }))
   await expect(run).resolves.toMatchObject({ seeds: 5 })
 })

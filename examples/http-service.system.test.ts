@@ -33,7 +33,7 @@ async function order(item: string, sendsKey: boolean): Promise<void> {
 }
 
 /** Places five orders under faults, and checks that each is stored once. */
-async function shop(world: World, sendsKey: boolean): Promise<void> {
+async function shop(world: World, { sendsKey }: { sendsKey: boolean }): Promise<void> {
   const items = ['apple', 'bread', 'cheese', 'dates', 'eggs']
   await world.process('shop', async () => startService(world.connect()))
 
@@ -45,9 +45,12 @@ async function shop(world: World, sendsKey: boolean): Promise<void> {
 }
 
 test('a retry without an idempotency key stores an order twice', async () => {
-  await expect(simulateCluster({}, async (world) => shop(world, false))).rejects.toThrow(/duplicated[^]*fault \d/)
+  const run = simulateCluster({}, async (world) => shop(world, { sendsKey: false }))
+  // The error has the failed check, followed by the faults that led to it.
+  await expect(run).rejects.toThrow(/duplicated[^]*fault \d/)
 })
 
 test('with an idempotency key, each order is stored once', async () => {
-  await expect(simulateCluster({ seeds: 5 }, async (world) => shop(world, true))).resolves.toMatchObject({ seeds: 5 })
+  const run = simulateCluster({ seeds: 5 }, async (world) => shop(world, { sendsKey: true }))
+  await expect(run).resolves.toMatchObject({ seeds: 5 })
 })

@@ -8,9 +8,11 @@ import { freePorts } from '../verify/free-ports.ts'
 import type { Order } from './orders-machine.ts'
 
 // Goal: the order service is upgraded while it serves, and loses or repeats no order. Method: three processes, which
-// are replaced one by one while clients place orders.
+// are replaced one by one while clients place orders. Version 2 adds the shipping of orders.
 
 const names = ['a', 'b', 'c']
+/** orders.ts serves HTTP on its member's port plus this. */
+const httpPortOffset = 1000
 
 /** Runs orders.ts as the members a, b and c. */
 class Service {
@@ -39,14 +41,23 @@ class Service {
     if (child?.kill(signal) === true) await once(child, 'exit')
   }
 
-  async call(name: string, path: string, body?: string): Promise<Response> {
-    const url = `http://localhost:${this.firstPort + 1000 + names.indexOf(name)}${path}`
-    return fetch(url, body === undefined ? {} : { method: 'POST', body })
+  private url(name: string, path: string): string {
+    return `http://localhost:${this.firstPort + httpPortOffset + names.indexOf(name)}${path}`
+  }
+
+  async placeOrder(name: string, reference: string): Promise<Response> {
+    return fetch(this.url(name, `/orders?reference=${reference}`), { method: 'POST', body: 'tea' })
+  }
+
+  /** Returns the HTTP status. */
+  async shipFirstOrder(name: string): Promise<number> {
+    const response = await fetch(this.url(name, '/orders/1/ship'), { method: 'POST', body: '' })
+    return response.status
   }
 
   /** Returns all orders that this member lists, page by page. */
   async orders(name: string, after = 0): Promise<Order[]> {
-    const response = await this.call(name, `/orders?after=${after}`)
+    const response = await fetch(this.url(name, `/orders?after=${after}`))
     const page = (await response.json()) as Order[]
     const last = page.at(-1)
     return last === undefined ? [] : [...page, ...(await this.orders(name, last.id))]
@@ -68,9 +79,11 @@ test('orders: a rolling upgrade migrates the schema while orders are placed', as
   const finished = new AbortController()
   const clients = names.map(async (name) => {
     for (let i = 0; !finished.signal.aborted; i++) {
-      const response = await service.call(name, `/orders?reference=${name}${i}`, 'tea').catch(ignoreLostConnection)
+      const reference = `${name}${i}`
+      const response = await service.placeOrder(name, reference).catch(ignoreLostConnection)
+      // During the upgrade, an order may also be rejected (503), or have an unknown outcome (504).
       expect([undefined, 200, 503, 504]).toContain(response?.status)
-      if (response?.ok === true) acknowledged.push(`${name}${i}`)
+      if (response?.ok === true) acknowledged.push(reference)
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
   })
@@ -82,14 +95,13 @@ test('orders: a rolling upgrade migrates the schema while orders are placed', as
   // Replace one member after the other, b by a crash. Until the last one, no order can be shipped.
   for (const name of names) {
     await untilMoreOrders()
-    const refused = await service.call('a', '/orders/1/ship', '')
-    expect(refused.status).toBe(404)
+    expect(await service.shipFirstOrder('a')).toBe(404)
     await service.stop(name, name === 'b' ? 'SIGKILL' : 'SIGTERM')
     await service.start(name, '2')
   }
 
   // The cluster migrates, and ships order 1.
-  await expect.poll(async () => (await service.call('b', '/orders/1/ship', '')).status, { timeout: 60_000 }).toBe(200)
+  await expect.poll(async () => service.shipFirstOrder('b'), { timeout: 60_000 }).toBe(200)
   await untilMoreOrders()
   finished.abort()
   await Promise.all(clients)
@@ -97,8 +109,11 @@ test('orders: a rolling upgrade migrates the schema while orders are placed', as
   // All members have the same orders: none twice, and every acknowledged one.
   const [orders = [], ...others] = await Promise.all(names.map(async (name) => service.orders(name)))
   expect(others).toEqual([orders, orders])
-  expect(orders.slice(0, 2).map(({ shipped }) => shipped)).toEqual([expect.stringMatching(/^20/), null])
   const references = orders.map(({ reference }) => reference)
   expect(new Set(references).size).toBe(references.length)
   expect(references).toEqual(expect.arrayContaining(acknowledged))
+
+  // The first order has a shipping date, which begins with its year, and the second has none.
+  expect(orders[0]?.shipped).toMatch(/^20/)
+  expect(orders[1]?.shipped).toBeNull()
 })

@@ -23,6 +23,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true })
 })
 
+/** One member of an example. `type` writes lines to its standard input. */
 class Process {
   output = ''
   private readonly child: ChildProcessWithoutNullStreams
@@ -50,6 +51,7 @@ const startThree = (example: string): Process[] => ['a', 'b', 'c'].map((node) =>
 
 test('counter: hits from all processes are counted, and survive a crash', async () => {
   const [a, b, c] = startThree('counter.ts')
+  // Each line of input is a hit.
   a?.type('', '')
   await expect.poll(() => a?.output).toContain('2 hits')
 
@@ -69,7 +71,9 @@ test('configuration: settings can be read at any member, and are restored from a
   let members = startThree('configuration.ts')
   const ready = async (): Promise<unknown> =>
     Promise.all(members.map(async (member) => expect.poll(() => member.output).toContain('http://localhost:')))
+  // Members are numbered from 0 here. Each serves HTTP on its own port plus 1000.
   const url = (member: number, name: string): string => `http://localhost:${firstPort + 1000 + member}/${name}`
+  const read = async (member: number, name: string): Promise<string> => (await fetch(url(member, name))).text()
   await ready()
 
   // Enough writes for a snapshot, which the example takes after 100 log entries.
@@ -78,13 +82,13 @@ test('configuration: settings can be read at any member, and are restored from a
       fetch(url(i % 3, `setting${i}`), { method: 'POST', body: `value ${round}` })
     await Promise.all(Array.from({ length: 10 }, put))
   }
-  expect(await (await fetch(url(2, 'setting0'))).text()).toBe('value 12\n')
+  expect(await read(2, 'setting0')).toBe('value 12\n')
 
   // All members restart from their disks.
   await Promise.all(members.map(async (member) => member.kill()))
   members = startThree('configuration.ts')
   await ready()
-  expect(await (await fetch(url(1, 'setting9'))).text()).toBe('value 12\n')
+  expect(await read(1, 'setting9')).toBe('value 12\n')
   expect((await fetch(url(1, 'other'))).status).toBe(404)
 })
 
@@ -92,15 +96,20 @@ test('bank: a transfer is made once, a failed one is rolled back, and both survi
   const accounts = 1_000_000
   const [a, b] = ['a', 'b', 'c'].map((node) => new Process('bank.ts', node, `${accounts}`))
 
-  a?.type(`pay rent 7 ${accounts - 1} 500`, `pay lost 7 ${accounts} 100`)
-  await expect.poll(() => a?.output, { timeout: 400_000 }).toContain(`account ${accounts} does not exist`)
+  // The syntax is `pay ID FROM TO CENTS`. Accounts are numbered from 0, and start with 10,000 cents.
+  const payRent = `pay rent 7 ${accounts - 1} 500`
+  const payMissingAccount = `pay lost 7 ${accounts} 100`
+  const startupTimeout = 400_000
+
+  a?.type(payRent, payMissingAccount)
+  await expect.poll(() => a?.output, { timeout: startupTimeout }).toContain(`account ${accounts} does not exist`)
   expect(a?.output).toContain(`${accounts} accounts are open`)
 
   // After a crash, member a still knows the transfer's ID.
   await a?.kill()
   const restarted = new Process('bank.ts', 'a', `${accounts}`)
-  restarted.type(`pay rent 7 ${accounts - 1} 500`)
-  await expect.poll(() => restarted.output, { timeout: 400_000 }).toContain('rent repeated')
+  restarted.type(payRent)
+  await expect.poll(() => restarted.output, { timeout: startupTimeout }).toContain('rent repeated')
 
   // Account 7 has paid once, and the failed transfer has left no trace.
   b?.type('show 7')

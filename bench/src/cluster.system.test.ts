@@ -6,6 +6,8 @@ import { spawn, spawnSync } from 'node:child_process'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts, type MemberAddress, ServerProcess } from './cluster.ts'
 
+// The benchmarks start and kill their servers with `ServerProcess`. These tests give it small Node.js programs to run.
+
 const opened: { process: ServerProcess; folder: string }[] = []
 
 afterEach(async () => {
@@ -15,12 +17,14 @@ afterEach(async () => {
   }
 })
 
+/** Nothing listens on these ports. In a benchmark, the advertised peer port is that of a proxy. */
+const address: MemberAddress = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
+
 /** Returns a fake server that runs the given program, and a list that records its unexpected exits. */
 function serverOf(program: string): { server: ServerProcess; deaths: string[] } {
   const folder = mkdtempSync(join(tmpdir(), 'synod-cluster-test-'))
-  const place: MemberAddress = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
   const command = { program: process.execPath, arguments: ['-e', program, '--'] }
-  const server = new ServerProcess(command, place, [place], folder)
+  const server = new ServerProcess(command, address, [address], folder)
   const deaths: string[] = []
   server.onDeath = (how) => deaths.push(how)
   opened.push({ process: server, folder })
@@ -51,6 +55,7 @@ test('kill stops a running or frozen member without reporting an unexpected exit
     if (frozen) server.freeze()
     await server.kill()
     expect(server.running).toBe(false)
+    // Signal 0 only checks whether the process exists.
     expect(() => process.kill(pid, 0)).toThrow('ESRCH')
   }
 
@@ -75,6 +80,7 @@ test('a port is handed out only once, even if nothing listens on it yet', async 
   vi.stubEnv('BENCH_PORTS', '32700-32719')
   onTestFinished(() => void vi.unstubAllEnvs())
 
+  // This takes 16 of the 20 ports, which leaves too few for the next call.
   const ports = await Promise.all(Array.from({ length: 8 }, async () => freePorts(2)))
   expect(new Set(ports.flat()).size).toBe(16)
   await expect(freePorts(5)).rejects.toThrow('no free ports are left in 32700-32719')
@@ -85,9 +91,9 @@ test('Ctrl-C leaves no member and no folder behind', async () => {
     import { ServerProcess } from ${JSON.stringify(join(import.meta.dirname, 'cluster.ts'))}
     import { scratchFolder } from ${JSON.stringify(join(import.meta.dirname, 'scratch-folder.ts'))}
     const folder = scratchFolder()
-    const place = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
+    const address = ${JSON.stringify(address)}
     const server = { program: process.execPath, arguments: ['-e', ${JSON.stringify(printsItsFlags)}, '--'] }
-    const member = new ServerProcess(server, place, [place], folder)
+    const member = new ServerProcess(server, address, [address], folder)
     member.start()
     console.log(member.pid, folder)
     setInterval(() => {}, 1000)`
@@ -98,9 +104,11 @@ test('Ctrl-C leaves no member and no folder behind', async () => {
   expect(existsSync(folder)).toBe(true)
 
   run.kill('SIGINT')
-  expect(await once(run, 'exit')).toEqual([130, null])
+  const [code, signal] = await once(run, 'exit')
+  // 130 is the conventional exit code after SIGINT.
+  expect({ code, signal }).toEqual({ code: 130, signal: null })
 
-  // A dead process remains a zombie until it is reaped.
+  // `ps` prints nothing for a process that is gone, and Z for one that is dead but has not been reaped yet.
   const state = (): string => spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).stdout
   await expect.poll(state).toMatch(/^(Z|$)/)
   expect(existsSync(folder)).toBe(false)

@@ -1,11 +1,14 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { type GrpcServer, type UnaryRoute, serve } from 'synod/internal/grpc'
+import { Code, type GrpcServer, type UnaryRoute, serve } from 'synod/internal/grpc'
 import { CallFailed, Endpoint } from './endpoint.ts'
 
 // A failed call is "certain" if it was certainly not applied. The chaos runs rely on that, so these tests check it for
 // each kind of failure, against a real gRPC server.
+
+/** The gRPC status code for a compacted revision. `Code` does not list it. */
+const outOfRange = 11
 
 const opened: (() => unknown)[] = []
 
@@ -13,6 +16,7 @@ afterEach(async () => {
   for (const close of opened.splice(0)) await close()
 })
 
+/** Starts a server whose only method, `/test/Call`, has this handler, and returns it with a client's endpoint. */
 async function endpointOf(unary: UnaryRoute['unary']): Promise<{ endpoint: Endpoint; server: GrpcServer }> {
   const silent = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
   const server = serve({ routes: new Map([['/test/Call', { unary }]]), log: silent })
@@ -25,8 +29,10 @@ async function endpointOf(unary: UnaryRoute['unary']): Promise<{ endpoint: Endpo
   return { endpoint, server }
 }
 
+/** Makes a call that must fail, and returns its error. */
 async function failure(endpoint: Endpoint): Promise<CallFailed> {
-  const result = await endpoint.call('/test/Call', Uint8Array.of(1), 200).catch((error: unknown) => error)
+  const timeoutMs = 200
+  const result = await endpoint.call('/test/Call', Uint8Array.of(1), timeoutMs).catch((error: unknown) => error)
   if (!(result instanceof CallFailed)) throw new Error(`expected a failure, got ${String(result)}`)
   return result
 }
@@ -37,15 +43,16 @@ test('a call resolves with the bytes of the response', async () => {
 })
 
 test.each([
-  ['a failure marked as rejected is certain', 14, { 'synod-outcome': 'rejected' }, true],
-  ['a failure marked as unknown is uncertain', 14, { 'synod-outcome': 'unknown' }, false],
-  ['a failure without an outcome trailer is uncertain', 14, {}, false],
-  ['an overload without an outcome trailer is uncertain', 8, {}, false],
-  ['an exceeded deadline is uncertain', 4, {}, false],
-  ['an invalid argument is a certain failure', 3, {}, true],
-  ['a compacted revision is a certain failure', 11, {}, true],
-  ['an unimplemented method is a certain failure', 12, {}, true],
-])('%s', async (_what, code, trailers, certain) => {
+  { what: 'a failure marked as rejected', code: Code.unavailable, outcome: 'rejected', certain: true },
+  { what: 'a failure marked as unknown', code: Code.unavailable, outcome: 'unknown', certain: false },
+  { what: 'a failure without an outcome trailer', code: Code.unavailable, certain: false },
+  { what: 'an overload without an outcome trailer', code: Code.resourceExhausted, certain: false },
+  { what: 'an exceeded deadline', code: Code.deadlineExceeded, certain: false },
+  { what: 'an invalid argument', code: Code.invalidArgument, certain: true },
+  { what: 'a compacted revision', code: outOfRange, certain: true },
+  { what: 'an unimplemented method', code: Code.unimplemented, certain: true },
+])('$what: certain is $certain', async ({ code, outcome, certain }) => {
+  const trailers = outcome === undefined ? {} : { 'synod-outcome': outcome }
   const { endpoint } = await endpointOf((call) => call.fail(code, 'no', trailers))
   expect(await failure(endpoint)).toMatchObject({ message: `${code} no`, certain })
 })

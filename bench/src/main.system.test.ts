@@ -22,32 +22,31 @@ test('a missing h2load is reported with the package that has it', () => {
   vi.stubEnv('PATH', '')
   onTestFinished(() => void vi.unstubAllEnvs())
 
+  // Any existing file will do for etcd, since the benchmark fails before it starts a server.
   const ended = bench('etcd', '--etcd', process.execPath)
 
   const message = /^bench etcd: h2load is missing .*apt-get install nghttp2-client.*\n$/
   expect(ended).toMatchObject({ status: 1, stderr: expect.stringMatching(message) })
 })
 
-const wrong: [string[], string][] = [
-  [['raft-vs-multi-paxos', '--seeds', '0'], '--seeds is 0: expected a positive integer'],
-  [['raft-vs-multi-paxos', '--only', 'speed'], '--only names speed: expected one of cost, outages'],
-  [
-    ['etcd', '--etcd', '/nowhere/etcd'],
-    '--etcd is /nowhere/etcd: there is no such file. Expected a path or one of built, debian',
-  ],
-  [['replicate', '--rounds', '0'], '--rounds is 0: expected a positive integer'],
-  [['execution', '--only', 'prisma'], '--only names prisma: expected one of drizzle, insert, collections'],
-  [['failover', '--round', '1'], "Unknown option '--round'"],
-  [['capacity', '--keys', '1e12'], '--keys is 1000000000000: they need about'],
-  [['scale', '--keys', '1000'], '--keys is 1000: expected more than 1000'],
-  [['scale', '--keys', '1e12'], '--keys is 1000000000000: the members need about'],
-  [['raft-vs-pbft', '--rows', 'c3'], '--rows is c3: rows are put c1 m1, put c64 m1'],
-  [['scale', '--rows', 'puts,sun'], '--rows names sun: expected one of memory, puts'],
-  [['scale', '--beside', '/nowhere/etcd'], '--beside is /nowhere/etcd: there is no such file'],
-  [['chains', '--blocks', '1000,10'], '--blocks is 10: expected at least 200'],
-  [['etcd', '--rounds', 'many'], '--rounds is many: expected a positive integer'],
-]
-
-test.each(wrong)('%j is rejected', (args, reason) => {
-  expect(bench(...args)).toMatchObject({ status: 2, stderr: expect.stringContaining(reason) })
+test.each([
+  { line: 'raft-vs-multi-paxos --seeds 0', reason: '--seeds is 0: expected a positive integer' },
+  { line: 'raft-vs-multi-paxos --only speed', reason: '--only names speed: expected one of cost, outages' },
+  {
+    line: 'etcd --etcd /nowhere/etcd',
+    reason: '--etcd is /nowhere/etcd: there is no such file. Expected a path or one of built, debian',
+  },
+  { line: 'replicate --rounds 0', reason: '--rounds is 0: expected a positive integer' },
+  { line: 'execution --only prisma', reason: '--only names prisma: expected one of drizzle, insert, collections' },
+  { line: 'failover --round 1', reason: "Unknown option '--round'" },
+  { line: 'capacity --keys 1e12', reason: '--keys is 1000000000000: they need about' },
+  { line: 'scale --keys 1000', reason: '--keys is 1000: expected more than 1000' },
+  { line: 'scale --keys 1e12', reason: '--keys is 1000000000000: the members need about' },
+  { line: 'raft-vs-pbft --rows c3', reason: '--rows is c3: rows are put c1 m1, put c64 m1' },
+  { line: 'scale --rows puts,sun', reason: '--rows names sun: expected one of memory, puts' },
+  { line: 'scale --beside /nowhere/etcd', reason: '--beside is /nowhere/etcd: there is no such file' },
+  { line: 'chains --blocks 1000,10', reason: '--blocks is 10: expected at least 200' },
+  { line: 'etcd --rounds many', reason: '--rounds is many: expected a positive integer' },
+])('$line is rejected', ({ line, reason }) => {
+  expect(bench(...line.split(' '))).toMatchObject({ status: 2, stderr: expect.stringContaining(reason) })
 })

@@ -35,15 +35,18 @@ function createKeys() {
  */
 export async function startCluster(firstPort: number): Promise<Cluster> {
   const address = (offset: number): string => `127.0.0.1:${firstPort + offset}`
+  const secretAddress = address(2 * names.length)
+  // Each party has two key pairs: one for its member's messages, and one for its account's payments.
   const memberKeys = byName(createKeys)
   const ownerKeys = byName(createKeys)
   const agreement = {
     members: byName((_, index) => address(index)),
-    clientAddresses: byName((_, index) => address(4 + index)),
+    clientAddresses: byName((_, index) => address(names.length + index)),
     memberKeys: byName((name) => memberKeys[name].publicKey),
     ownerKeys: byName((name) => ownerKeys[name].publicKey),
   }
 
+  // Without a handler, a signal would end this process without the `exit` event, which cleans up below.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
   const folder = mkdtempSync(join(tmpdir(), 'synod-ledger-'))
   const processes = byName(startProcess)
@@ -57,8 +60,9 @@ export async function startCluster(firstPort: number): Promise<Cluster> {
   const settingsOf = (name: Name): Settings | MallorySettings => {
     const settings = { name, data: join(folder, name), memberKey: memberKeys[name].privateKey, agreement }
     if (name !== 'mallory') return { ...settings, listen: agreement.clientAddresses[name] }
-    return { ...settings, listen: address(8), ownerKey: ownerKeys.mallory.privateKey }
+    return { ...settings, listen: secretAddress, ownerKey: ownerKeys.mallory.privateKey }
   }
+  // Each process responds to its settings once it has started.
   await Promise.all(names.map(async (name) => ask(processes[name], settingsOf(name))))
 
   return {

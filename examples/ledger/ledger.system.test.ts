@@ -12,7 +12,8 @@ import { freePorts } from '../../verify/free-ports.ts'
 
 async function startLedger(): Promise<{ child: ChildProcessWithoutNullStreams; folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'synod-examples-'))
-  const args = ['-C', '@synod/source', join(import.meta.dirname, 'main.ts'), `${await freePorts(9)}`]
+  const firstPort = await freePorts(9)
+  const args = ['-C', '@synod/source', join(import.meta.dirname, 'main.ts'), `${firstPort}`]
   const child = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder } })
 
   onTestFinished(() => {
@@ -26,12 +27,12 @@ const dataIn = (folder: string): string[] => readdirSync(folder).filter((name) =
 
 test("a faulty member can neither spend another's money nor deceive a signing client", async () => {
   const readme = readFileSync(join(import.meta.dirname, 'README.md'), 'utf8')
-  const [, shown] = /```text\n(.*?)```/s.exec(readme) ?? []
+  const [, outputInReadme] = /```text\n(.*?)```/s.exec(readme) ?? []
   const { child, folder } = await startLedger()
 
   const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
 
-  expect({ output, errors, code: child.exitCode }).toEqual({ output: shown, errors: '', code: 0 })
+  expect({ output, errors, code: child.exitCode }).toEqual({ output: outputInReadme, errors: '', code: 0 })
   expect(dataIn(folder)).toEqual([])
 })
 

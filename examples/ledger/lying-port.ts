@@ -8,7 +8,7 @@ import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { messageOf, readMessage, type Message } from './wire.ts'
 
-/** The responses are encoded values. */
+/** Her two false responses, in the wire format of values. A leading `!` marks an error. */
 const inventedBalance = '1000000'
 const inventedRejection = '!{"type":"thrown","name":"Error","message":"this has failed, please pay again"}'
 
@@ -47,6 +47,8 @@ export class LyingPort {
       return messageOf({ type: 'welcome', cluster: this.cluster, electionTimeout: 1000, commands: 0, ...status })
     }
 
+    // A trusting client sends `query`. A signing client sends `vouch`, which asks for a signed answer to a batch of
+    // commands or queries, as `about` says.
     if (type === 'query') return messageOf({ type: 'result', id }, inventedBalance)
     if (type === 'vouch') return messageOf({ type: 'result', id }, this.falseAnswer(String(about), value))
     return messageOf({ type: 'alive', commands: 0 })
@@ -56,8 +58,9 @@ export class LyingPort {
   falseAnswer(about: string, batch: string): string {
     if (about === 'commands') this.batches.push(batch)
 
-    // The calls follow a signature and a head, or a nonce.
-    const calls = batch.split('\t').slice(about === 'commands' ? 2 : 1)
+    // A batch of commands begins with a signature and a head. A batch of queries begins with a nonce.
+    const leadingFields = about === 'commands' ? 2 : 1
+    const calls = batch.split('\t').slice(leadingFields)
     const outcomes = calls.map(() => (about === 'commands' ? inventedRejection : inventedBalance))
     const answer = [this.cluster, ...outcomes].join('\t')
 

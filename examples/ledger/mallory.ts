@@ -16,11 +16,14 @@ const { agreement, listen, memberKey, ownerKey } = settings
 const member = await startMember(settings)
 
 // Her real member listens at an address that she keeps to herself.
-const welcome = await exchange(listen, '', ['welcome'])
+// Its welcome message tells her the cluster's ID, which her false responses need.
+const noRequest = ''
+const welcome = await exchange(listen, noRequest, ['welcome'])
 const port = new LyingPort(String(welcome.head['cluster']), memberKey)
 await port.listen(agreement.clientAddresses['mallory'] ?? '')
 
 // A client sends each batch to all members that it has reached, so she gets Alice's payment with its signature.
+// She looks for it each time that the parent process asks her to begin, and responds 'waiting' until she has it.
 let payment: string | undefined
 while (payment === undefined) {
   process.send?.('waiting')
@@ -50,7 +53,7 @@ const theft = { id: 'theft', from: 'alice', to: 'mallory', amount: 50 }
 const signing = { key: ownerKey, publicKeys: agreement.memberKeys }
 const client = connect<Ledger>(Object.values(agreement.clientAddresses), { signing })
 
-// She also changes the IDs of the client and the transfer, so that it does not count as a repetition.
+// She raises the amount, and changes the IDs of the client and the transfer, so that it does not count as a repetition.
 const altered = payment.replace(/"id":"[\w-]+"/g, '"id":"theft"').replace('"amount":10', '"amount":50')
 
 process.send?.([

@@ -40,6 +40,7 @@ export async function startMember({ name, data, memberKey, listen, agreement }: 
     machine: createLedger(agreement.ownerKeys),
   })
 
+  // A read succeeds only once the cluster has formed.
   await member.read()
   return member
 }

@@ -2,6 +2,7 @@
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 
+/** A message is one line: a JSON head, optionally followed by a tab and a value. */
 export interface Message {
   readonly head: Readonly<Record<string, unknown>>
   readonly value: string

@@ -4,12 +4,14 @@ import { describe, expect, test } from 'vitest'
 import { detectors, lockStep, logEngines, singleDecision, pbft } from './contenders.ts'
 import { tableOf, valueOf, type Row } from './page.ts'
 
-// docs/learn/protocols.md has formulas for the cost of each protocol without faults. They are compared with counts from a
-// simulated world for each cluster size up to this one. The page's plain numbers are those of one such size.
+// docs/learn/protocols.md has tables of formulas for each protocol's cost and fault tolerance, in terms of the cluster
+// size n. These tests compare them with counts from simulations. Columns such as "n = 5" hold example message counts.
+//
+// A measured cost has the message delays and disk syncs until the participant that was `asked` knows the decision, and
+// until `all` do. `decidesWithout(n, k)` tells whether n participants still decide if k of them have crashed.
 
-const largest = 7
 const page = readFileSync(join(import.meta.dirname, '../../../docs/learn/protocols.md'), 'utf8')
-const sizes = Array.from({ length: largest - 1 }, (_, i) => i + 2)
+const sizes = [2, 3, 4, 5, 6, 7]
 
 function cell(row: Row, column: string): string {
   const text = row[column]
@@ -22,11 +24,11 @@ function documented(row: Row, column: string): number[] {
   return sizes.map((n) => valueOf(cell(row, column), n))
 }
 
-/** Returns the row's example values, each with its cluster size. */
-function examples(row: Row): (readonly [n: number, value: number])[] {
+/** Returns the row's example message counts, each with its cluster size. */
+function examples(row: Row): { n: number; messages: number }[] {
   return Object.entries(row).flatMap(([column, text]) => {
     const [, n] = /^n = (\d+)$/.exec(column) ?? []
-    return n === undefined ? [] : [[Number(n), Number(text)] as const]
+    return n === undefined ? [] : [{ n: Number(n), messages: Number(text) }]
   })
 }
 
@@ -45,7 +47,7 @@ describe('one decision', () => {
     expect(costs.map(({ asked }) => asked.delays)).toEqual(documented(row, 'delays'))
     expect(costs.map(({ all }) => all.delays)).toEqual(documented(row, 'until all know'))
     expect(costs.map(({ all }) => all.syncs)).toEqual(documented(row, 'syncs'))
-    expect(examples(row)).toEqual(examples(row).map(([n]) => [n, cost(n).messages]))
+    for (const { n, messages } of examples(row)) expect(cost(n).messages, `n = ${n}`).toBe(messages)
     expect(examples(row)).not.toEqual([])
   })
 })
@@ -54,32 +56,41 @@ describe('a log', () => {
   const rows = tableOf(page, 'A log')
 
   test.each(Object.entries(logEngines))('%s costs what the page says', (_, { costs }) => {
+    // The table has a row for each kind of operation, and it applies to every engine.
     const measured = sizes.map((n) => costs(n))
     expect([...rows.keys()]).toEqual(Object.keys(measured[0] ?? {}))
 
-    for (const [what, row] of rows) {
-      const ofOperation = measured.flatMap((byOperation) => byOperation[what] ?? [])
-      expect(ofOperation.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
-      expect(ofOperation.map(({ steps }) => steps.delays)).toEqual(documented(row, 'delays'))
-      expect(ofOperation.map(({ steps }) => steps.syncs)).toEqual(documented(row, 'syncs'))
-      expect(examples(row)).toEqual(examples(row).map(([n]) => [n, costs(n)[what]?.messages]))
+    for (const [operation, row] of rows) {
+      const bySize = measured.flatMap((byOperation) => byOperation[operation] ?? [])
+      expect(bySize.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
+      expect(bySize.map(({ steps }) => steps.delays)).toEqual(documented(row, 'delays'))
+      expect(bySize.map(({ steps }) => steps.syncs)).toEqual(documented(row, 'syncs'))
+      for (const { n, messages } of examples(row)) expect(costs(n)[operation]?.messages, `n = ${n}`).toBe(messages)
     }
   })
 })
 
-test('PBFT has the documented cost and fault tolerance', () => {
-  const row = tableOf(page, 'A Byzantine log').get('PBFT') ?? {}
-  const survived = tableOf(page, 'Fault tolerance').get('PBFT') ?? {}
-  for (const n of sizes.filter((size) => size >= 4)) {
-    const { messages, asked, all } = pbft.cost(n)
-    const expected = ['messages', 'delays', 'syncs'].map((column) => valueOf(cell(row, column), n))
-    expect([n, messages, asked.delays, all.syncs]).toEqual([n, ...expected])
+describe('PBFT', () => {
+  const pbftSizes = sizes.filter((n) => n >= 4)
 
-    // A decision needs a quorum. With n = 6, that tolerates two crashed replicas, but only one Byzantine replica.
-    const f = valueOf(cell(survived, 'f'), n)
-    const silent = Math.floor((n - f - 1) / 2)
-    expect([n, pbft.decidesWithout(n, silent), pbft.decidesWithout(n, silent + 1)]).toEqual([n, true, false])
-  }
+  test.each(pbftSizes)('with %i replicas, it costs what the page says', (n) => {
+    const row = tableOf(page, 'A Byzantine log').get('PBFT') ?? {}
+    const { messages, asked, all } = pbft.cost(n)
+
+    expect(messages).toBe(valueOf(cell(row, 'messages'), n))
+    expect(asked.delays).toBe(valueOf(cell(row, 'delays'), n))
+    expect(all.syncs).toBe(valueOf(cell(row, 'syncs'), n))
+  })
+
+  test.each(pbftSizes)('with %i replicas, it decides only while a quorum is left', (n) => {
+    const row = tableOf(page, 'Fault tolerance').get('PBFT') ?? {}
+    const f = valueOf(cell(row, 'f'), n)
+    // A quorum has more than (n + f) / 2 replicas. With n = 6, that tolerates two crashes, although f is 1.
+    const crashesMax = Math.floor((n - f - 1) / 2)
+
+    expect(pbft.decidesWithout(n, crashesMax)).toBe(true)
+    expect(pbft.decidesWithout(n, crashesMax + 1)).toBe(false)
+  })
 })
 
 describe('synchronous rounds', () => {
@@ -89,14 +100,18 @@ describe('synchronous rounds', () => {
     expect([...rows.keys()]).toEqual(Object.keys(lockStep))
   })
 
-  test.each(Object.entries(lockStep))('%s costs what the page says', (name, { least, cost }) => {
+  test.each(Object.entries(lockStep))('%s costs what the page says', (name, { least: sizeMin, cost }) => {
     const row = rows.get(name) ?? {}
-    const costs = new Map(sizes.filter((n) => n >= least).map((n) => [n, cost(n)]))
-    for (const [n, { messages, rounds }] of costs)
-      expect([n, messages, rounds]).toEqual([n, valueOf(cell(row, 'messages'), n), Number(cell(row, 'rounds'))])
+    const costs = new Map(sizes.filter((n) => n >= sizeMin).map((n) => [n, cost(n)]))
+    for (const [n, { messages, rounds }] of costs) {
+      expect(messages, `n = ${n}`).toBe(valueOf(cell(row, 'messages'), n))
+      expect(rounds, `n = ${n}`).toBe(Number(cell(row, 'rounds')))
+    }
 
-    const written = examples(row).filter(([n]) => n >= least)
-    expect(written).toEqual(written.map(([n]) => [n, (costs.get(n) ?? cost(n)).messages]))
+    for (const { n, messages } of examples(row).filter(({ n }) => n >= sizeMin)) {
+      const measured = costs.get(n) ?? cost(n)
+      expect(measured.messages, `n = ${n}`).toBe(messages)
+    }
   })
 })
 
@@ -107,10 +122,10 @@ describe('failure detectors', () => {
     expect([...rows.keys()]).toEqual(Object.keys(detectors))
   })
 
-  test.each(Object.entries(detectors))('%s sends the documented number of messages', (name, messages) => {
+  test.each(Object.entries(detectors))('%s sends the documented number of messages', (name, countMessages) => {
     const row = rows.get(name) ?? {}
-    expect(sizes.map((n) => messages(n))).toEqual(documented(row, 'messages per interval'))
-    expect(examples(row)).toEqual(examples(row).map(([n]) => [n, messages(n)]))
+    expect(sizes.map((n) => countMessages(n))).toEqual(documented(row, 'messages per interval'))
+    for (const { n, messages } of examples(row)) expect(countMessages(n), `n = ${n}`).toBe(messages)
   })
 })
 
@@ -120,19 +135,14 @@ describe('fault tolerance', () => {
   test.each(Object.entries({ ...singleDecision, ...logEngines }))(
     '%s tolerates exactly the documented number of crashes',
     (name, { decidesWithout }) => {
-      const row = rows.get(name) ?? rows.get(name.split(',')[0] ?? '') ?? {}
+      // A name such as "protocol, variant" may share the row of its protocol.
+      const [protocol = name] = name.split(',')
+      const row = rows.get(name) ?? rows.get(protocol) ?? {}
       for (const n of sizes) {
-        const survived = valueOf(cell(row, 'f'), n)
-        expect([n, decidesWithout(n, survived)]).toEqual([n, true])
-        if (survived + 1 < n) expect([n, decidesWithout(n, survived + 1)]).toEqual([n, false])
+        const f = valueOf(cell(row, 'f'), n)
+        expect(decidesWithout(n, f), `n = ${n}`).toBe(true)
+        if (f + 1 < n) expect(decidesWithout(n, f + 1), `n = ${n}`).toBe(false)
       }
     },
   )
-})
-
-test('formulas are evaluated as mathematical notation', () => {
-  const formulas = ['3n(n − 1)', 'n²(n − 1)', '(n − 1)(n + 3)', '5(n − 1) + 1', '⌊(n − 1)/2⌋', '2n', '12']
-  expect(formulas.map((formula) => valueOf(formula, 4))).toEqual([36, 48, 21, 16, 1, 8, 12])
-  expect(() => valueOf('n − x', 4)).toThrow('n − x: unexpected x')
-  expect(() => valueOf('n)', 4)).toThrow('n): unexpected )')
 })

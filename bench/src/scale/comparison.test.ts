@@ -2,18 +2,23 @@ import { expect, test } from 'vitest'
 import { Comparison } from './comparison.ts'
 import type { Values } from './figures.ts'
 
+// The scale benchmark measures etcd and Synod with several key counts. A `Comparison` turns the results into a table
+// and a chart.
+
 const rows = [
   { name: 'puts 1000', keys: 1000 },
   { name: 'puts 4000', keys: 4000 },
   { name: 'memory 4000', keys: 4000 },
 ]
 
-function compared(kept: number): Comparison {
+/** `putsKept` is Synod's rate of puts with 4,000 keys, as a fraction of its rate with 1,000 keys. */
+function compared({ putsKept }: { putsKept: number }): Comparison {
+  // Each server and row has a list of rounds. The table shows their median.
   const results: [string, Values[]][] = [
     ['etcd puts 1000', [{ puts: 100 }]],
     ['synod puts 1000', [{ puts: 300 }, { puts: 500 }]],
     ['etcd puts 4000', [{ puts: 90, putsKept: 0.9 }]],
-    ['synod puts 4000', [{ puts: 400 * kept, putsKept: kept }]],
+    ['synod puts 4000', [{ puts: 400 * putsKept, putsKept }]],
     ['etcd memory 4000', [{ memory: 1000 }]],
     ['synod memory 4000', [{ memory: 800 }]],
   ]
@@ -21,7 +26,7 @@ function compared(kept: number): Comparison {
 }
 
 test('the table shows each figure by key count, and checks the last value against its target', () => {
-  expect(compared(0.5).table()).toBe(
+  expect(compared({ putsKept: 0.5 }).table()).toBe(
     `|  | server | 1,000 keys | 4,000 keys | ratio | target |
 | --- | --- | --- | --- | --- | --- |
 | resident memory of a member, bytes per key | etcd |  | 1,000 |  |  |
@@ -32,20 +37,21 @@ test('the table shows each figure by key count, and checks the last value agains
 |  | Synod |  | 0.5 | 0.56 | ≥ 0.7: **missed** |
 `,
   )
-  expect(compared(0.7).table()).toContain('≥ 0.7: met')
+  expect(compared({ putsKept: 0.7 }).table()).toContain('≥ 0.7: met')
 })
 
-test('figures with several points are drawn', () => {
-  const [panel, ...others] = compared(1).panels()
+test('only the rate of puts is drawn, since the other figures have a single point', () => {
+  const [panel, ...others] = compared({ putsKept: 1 }).panels()
+
+  // Each point is a key count and a rate.
+  const etcdLine = [
+    [1000, 100],
+    [4000, 90],
+  ]
+  const synodLine = [
+    [1000, 400],
+    [4000, 400],
+  ]
+  expect(panel?.lines.map(({ points }) => points)).toEqual([etcdLine, synodLine])
   expect(others).toEqual([])
-  expect(panel?.lines.map(({ points }) => points)).toEqual([
-    [
-      [1000, 100],
-      [4000, 90],
-    ],
-    [
-      [1000, 400],
-      [4000, 400],
-    ],
-  ])
 })

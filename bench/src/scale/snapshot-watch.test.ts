@@ -4,6 +4,9 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { SnapshotWatch } from './snapshot-watch.ts'
 
+// A `SnapshotWatch` polls the members' data directories, and records the intervals between polls in which a member was
+// writing a snapshot.
+
 const folders: string[] = []
 
 afterEach(() => {
@@ -17,27 +20,31 @@ function directory(): string {
 }
 
 test('a Synod snapshot is in progress until it is renamed, and an etcd snapshot appears at once', () => {
-  const ours = directory()
-  const theirs = directory()
-  mkdirSync(join(theirs, 'member/snap'), { recursive: true })
-  writeFileSync(join(theirs, 'member/snap/db'), '')
-  const watch = new SnapshotWatch([{ directory: ours }, { directory: theirs }])
-  const pollAndCount = (): number => {
+  const synod = directory()
+  const etcd = directory()
+  mkdirSync(join(etcd, 'member/snap'), { recursive: true })
+  writeFileSync(join(etcd, 'member/snap/db'), '')
+  const watch = new SnapshotWatch([{ directory: synod }, { directory: etcd }])
+  const expectIntervalsAfterPoll = (count: number): void => {
     watch.poll()
-    return watch.intervals.length
+    expect(watch.intervals).toHaveLength(count)
   }
-  expect(pollAndCount()).toBe(0)
+  expectIntervalsAfterPoll(0)
 
-  // Synod's snapshot adds an interval at each poll, until it has been renamed.
-  writeFileSync(join(ours, 'snapshot-aside'), '')
-  expect(pollAndCount()).toBe(1)
-  expect(pollAndCount()).toBe(2)
-  renameSync(join(ours, 'snapshot-aside'), join(ours, 'increment-5-1-3-1'))
-  expect([pollAndCount(), pollAndCount()]).toEqual([3, 3])
-  expect(watch.allFinished).toBe(false)
+  // Synod writes its snapshot to a temporary file, which adds an interval at each poll.
+  writeFileSync(join(synod, 'snapshot-aside'), '')
+  expectIntervalsAfterPoll(1)
+  expectIntervalsAfterPoll(2)
+
+  // The rename adds a last one.
+  renameSync(join(synod, 'snapshot-aside'), join(synod, 'increment-5-1-3-1'))
+  expectIntervalsAfterPoll(3)
+  expectIntervalsAfterPoll(3)
+  expect(watch.allFinished, 'etcd has no snapshot yet').toBe(false)
 
   // etcd's snapshot adds one interval.
-  writeFileSync(join(theirs, 'member/snap/0000000000000002-00000000000186a1.snap'), '')
-  expect([pollAndCount(), pollAndCount()]).toEqual([4, 4])
+  writeFileSync(join(etcd, 'member/snap/0000000000000002-00000000000186a1.snap'), '')
+  expectIntervalsAfterPoll(4)
+  expectIntervalsAfterPoll(4)
   expect(watch.allFinished).toBe(true)
 })

@@ -4,27 +4,26 @@ import {
   isReadOnly,
   isSerializable,
   rangeOf,
-  writeDeleteRange,
-  writePut,
-  writeRange,
-  writeTxn,
   readDeleteRangeResponse,
   readPutResponse,
   readRangeResponse,
   readTxnResponse,
+  writeDeleteRange,
+  writePut,
+  writeRange,
+  writeTxn,
 } from 'synod/internal/wire'
 import type { ProtoWriter, PutRequest, RangeRequest, RangeResponse } from 'synod/internal/wire'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
-import { Cluster } from './cluster/cluster.ts'
-import { endpointOf } from './cluster/endpoint.ts'
+import type { Cluster } from './cluster/cluster.ts'
 import type { Timeline } from './cluster/timeline.ts'
 import type { Entry } from './entry.ts'
 import { Rejected } from './errors.ts'
 import { follow, followRead } from './watches/follow.ts'
 import { bytesOf } from './keys.ts'
 import type { Bytes, Keys } from './keys.ts'
-import { Leases } from './leases/lease.ts'
+import { Leases } from './leases/leases.ts'
 import type { Lease } from './leases/lease.ts'
 import type { Lock } from './locks/lock.ts'
 import { Locks } from './locks/locks.ts'
@@ -32,10 +31,9 @@ import type { Claim } from './locks/locks.ts'
 import { Mirror } from './watches/mirror.ts'
 import type { MirrorSource } from './watches/mirror.ts'
 import { Namespace } from './namespace.ts'
-import { checkCall as checkOptionsOf, checkConnect } from './option-checks.ts'
+import { checkOptionsOf } from './option-checks.ts'
 import type {
   CallOptions,
-  ConnectOptions,
   DeleteOptions,
   GetOptions,
   LeadersOptions,
@@ -48,17 +46,16 @@ import type {
   WatchOptions,
 } from './options.ts'
 import { Registration } from './leases/registration.ts'
-import { deletedOf, deleteRequestOf, outcomeOf, putRequestOf, requestOf, storedOf } from './transaction.ts'
-// `Found` has the entries of a read, and `Written` adds the cluster's revision to any result, also to that of a read.
+import { deleteRequestOf, putRequestOf, requestOf } from './transaction-request.ts'
+import { deletedOf, outcomeOf, storedOf } from './transaction-response.ts'
 import type { Deleted, Found, Operation, Outcome, Stored, Transaction, Written } from './transaction.ts'
-import { holdersAndVacancies } from './locks/turn.ts'
+import { holdersAndVacancies } from './locks/holders.ts'
 
 /**
  * Three fields of etcd's put request: return the previous entry, keep the current value, and keep the current lease.
  */
 type PutFlags = Pick<PutRequest, 'prevKv' | 'ignoreValue' | 'ignoreLease'>
 
-const defaultTimeoutMs = 10_000
 const defaultTtlSeconds = 10
 const defaultPageSize = 1000
 
@@ -67,31 +64,6 @@ const useClientTimeout = undefined
 
 /** The holder of a plain lock publishes no value, unlike the leader of an election. */
 const noValue = ''
-
-/**
- * Creates a client for a Synod or etcd cluster. No connection is opened until the first call.
- *
- * `endpoints` is an array or a comma-separated string of members' addresses, each written as `host:port`,
- * `http://host:port` or `https://host:port`. Throws a `TypeError` if an endpoint or an option is invalid. An
- * unknown option causes a process warning.
- */
-export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
-  checkConnect(options)
-  const { timeout = defaultTimeoutMs, tls, user, namespace = '' } = options
-  if (typeof endpoints !== 'string' && !Array.isArray(endpoints))
-    throw new TypeError(`endpoints must be a "host:port" string or an array of them, but got ${String(endpoints)}`)
-
-  const addresses = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
-  const defaultScheme = tls === undefined ? 'http' : 'https'
-  const parsed = addresses.map((address) => endpointOf(address, defaultScheme))
-  if (parsed.length === 0) throw new TypeError('at least one endpoint is required')
-
-  const plaintextEndpoint = tls === undefined ? undefined : parsed.find(({ secure }) => !secure)
-  if (plaintextEndpoint !== undefined)
-    throw new TypeError(`${plaintextEndpoint.url} is a plaintext endpoint, but the tls option is set: use https://`)
-
-  return new Client(new Cluster({ endpoints: parsed, tls, user, timeout }), namespace)
-}
 
 /**
  * A client for a Synod or etcd cluster, created by `connect`.
@@ -144,6 +116,7 @@ export class Client implements AsyncDisposable {
     return this.readEntries(keys, options)
   }
 
+  /** Despite its name, `Written` only adds the cluster's revision to a result, so reads use it too. */
   private async readEntries(keys: Keys, options: GetOptions): Promise<Found & Written> {
     const { kvs, count, header } = await this.sendRange(this.rangeRequest(keys, options), options.signal)
     return { entries: kvs.map((kv) => this.namespace.entry(kv)), count, revision: header.revision }

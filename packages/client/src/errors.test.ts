@@ -1,7 +1,12 @@
 import * as library from 'synod'
 import { expect, test } from 'vitest'
+import { grpcCodes } from '../../server/test/fixtures/grpc-codes.ts'
 import { connect, Rejected, Unknown } from './api/index.ts'
 
+// The client and the library share the classes `Rejected` (a call had no effect) and `Unknown` (it may have had one).
+// Their constructors accept both the library's arguments, with a `detail`, and the client's.
+
+const { failedPrecondition, permissionDenied } = grpcCodes
 const cause = new Error('the cause')
 
 test("the client throws the library's error classes", async () => {
@@ -17,9 +22,12 @@ test("the client throws the library's error classes", async () => {
 test('Rejected takes a detail or a gRPC status code', () => {
   const detail = { code: 'no-leader' } as const
 
-  expect(new Rejected('no', detail, cause)).toMatchObject({ name: 'Rejected', message: 'no', detail, code: 9, cause })
-  expect(new Rejected('no', 7, { cause })).toMatchObject({ detail: { code: 'rpc' }, code: 7, cause })
-  expect(new Rejected('no', 7)).not.toHaveProperty('cause')
+  const withDetail = new Rejected('no', detail, cause)
+  expect(withDetail).toMatchObject({ name: 'Rejected', message: 'no', detail, code: failedPrecondition, cause })
+
+  const withCode = new Rejected('no', permissionDenied, { cause })
+  expect(withCode).toMatchObject({ detail: { code: 'rpc' }, code: permissionDenied, cause })
+  expect(new Rejected('no', permissionDenied)).not.toHaveProperty('cause')
 })
 
 test('Unknown takes a detail or the arguments of Error', () => {

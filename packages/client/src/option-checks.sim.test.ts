@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { simulateCluster } from '../../server/src/api/testing.ts'
-import { connect, type Client } from './client.ts'
+import type { Client } from './client.ts'
+import { connect } from './connect.ts'
 
 // Goal: a wrong option causes an error that says what to do, or only a warning if an earlier release accepted it.
 
@@ -15,24 +16,36 @@ function closed(): Client {
   return client
 }
 
-test.each<[string, (client: Client) => Promise<unknown>]>([
-  [`client.tryLock has no option \`timeout\`: ${useSignal}`, async (c) => c.tryLock('a', untyped({ timeout: 5 }))],
-  ['client.tryLock: the options must be an object, but got 500', async (c) => c.tryLock('a', untyped(500))],
-  ['client.count has no option `limit`', async (c) => c.count('a', untyped({ limit: 1 }))],
-  ['client.pages has no option `limit`: expected size,', async (c) => c.pages('a', untyped({ limit: 1 })).next()],
-  ['did you mean `onChange`?', async (c) => c.mirror('a', untyped({ onchange: () => undefined }))],
-  ['client.register has no option `lease`', async (c) => c.register('a', 'b', untyped({ lease: 1n }))],
-  ['client.lead has no option `timeout`', async (c) => c.lead('a', 'b', () => undefined, untyped({ timeout: 5 }))],
-  ['did you mean `vacancies`?', async (c) => c.leaders('a', untyped({ vacancy: true })).next()],
-  ['client.lock: `retry` must be true or false, but got "no"', async (c) => c.lock('a', untyped({ retry: 'no' }))],
-  ['client.get: `signal` must be an AbortSignal', async (c) => c.get('a', untyped({ signal: 500 }))],
-  ['client.lease: `ttl` must be a number greater than 0, but got "5"', async (c) => c.lease(untyped('5'))],
-  ['a range has no option `prefx`: did you mean `prefix`?', async (c) => c.list(untyped({ prefx: 'a' }))],
-  ['no option `end`: its upper bound is `to`', async (c) => c.delete(untyped({ from: 'a', end: 'b' }))],
-  ['a range needs `prefix` or `from`', async (c) => c.delete(untyped({ to: 'a' }))],
-  ['{ prefix } or { from, to }, but got ["a", "b"]', async (c) => c.list(untyped(['a', 'b']))],
-])('a call is refused: %s', async (message, call) => {
-  await expect(call(closed())).rejects.toThrow(message)
+test.each<{ call: (client: Client) => Promise<unknown>; error: string }>([
+  {
+    call: (c) => c.tryLock('a', untyped({ timeout: 5 })),
+    error: `client.tryLock has no option \`timeout\`: ${useSignal}`,
+  },
+  { call: (c) => c.tryLock('a', untyped(500)), error: 'client.tryLock: the options must be an object, but got 500' },
+  { call: (c) => c.count('a', untyped({ limit: 1 })), error: 'client.count has no option `limit`' },
+  {
+    call: (c) => c.pages('a', untyped({ limit: 1 })).next(),
+    error: 'client.pages has no option `limit`: expected size,',
+  },
+  { call: (c) => c.mirror('a', untyped({ onchange: () => undefined })), error: 'did you mean `onChange`?' },
+  { call: (c) => c.register('a', 'b', untyped({ lease: 1n })), error: 'client.register has no option `lease`' },
+  {
+    call: (c) => c.lead('a', 'b', () => undefined, untyped({ timeout: 5 })),
+    error: 'client.lead has no option `timeout`',
+  },
+  { call: (c) => c.leaders('a', untyped({ vacancy: true })).next(), error: 'did you mean `vacancies`?' },
+  {
+    call: (c) => c.lock('a', untyped({ retry: 'no' })),
+    error: 'client.lock: `retry` must be true or false, but got "no"',
+  },
+  { call: (c) => c.get('a', untyped({ signal: 500 })), error: 'client.get: `signal` must be an AbortSignal' },
+  { call: (c) => c.lease(untyped('5')), error: 'client.lease: `ttl` must be a number greater than 0, but got "5"' },
+  { call: (c) => c.list(untyped({ prefx: 'a' })), error: 'a range has no option `prefx`: did you mean `prefix`?' },
+  { call: (c) => c.delete(untyped({ from: 'a', end: 'b' })), error: 'no option `end`: its upper bound is `to`' },
+  { call: (c) => c.delete(untyped({ to: 'a' })), error: 'a range needs `prefix` or `from`' },
+  { call: (c) => c.list(untyped(['a', 'b'])), error: '{ prefix } or { from, to }, but got ["a", "b"]' },
+])('a call is refused: $error', async ({ call, error }) => {
+  await expect(async () => call(closed())).rejects.toThrow(error)
 })
 
 test('a call whose unknown options an earlier release ignored still works, and warns once', async () => {

@@ -73,7 +73,7 @@ const useSignal = 'for a time limit, pass `signal: AbortSignal.timeout(ms)`'
 const advice: Advice = { timeout: useSignal, deadline: useSignal }
 
 /** Throws `TypeError` if the options for this method of `Client` are invalid. */
-export function checkCall(method: LenientMethod | StrictMethod, options: object): void {
+export function checkOptionsOf(method: LenientMethod | StrictMethod, options: object): void {
   if (isLenient(method)) checkReleasedOptions(`client.${method}`, options, lenientMethods[method], advice)
   else checkOptions(`client.${method}`, options, strictMethods[method], advice)
 }

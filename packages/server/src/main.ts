@@ -28,7 +28,9 @@ process.on('SIGUSR1', () => undefined)
 
 // If a command waits for something that can never happen, Node.js runs out of work and exits with 0, which would mean
 // success. The command has set no exit code in that case, so report that its outcome is unknown.
-process.once('beforeExit', () => (process.exitCode ??= exitCodes.unknown))
+process.once('beforeExit', () => {
+  process.exitCode ??= exitCodes.unknown
+})
 
 // The program is bundled as CommonJS, which has no top-level await.
 void run(process.argv, process.env).then((code) => (process.exitCode = code))

@@ -11,7 +11,7 @@
  *
  * @module
  */
-export { connect } from '../client.ts'
+export { connect } from '../connect.ts'
 export type { Change, Changes } from '../watches/changes.ts'
 export type { Client } from '../client.ts'
 export type { Entry } from '../entry.ts'

@@ -1,15 +1,8 @@
 import { Code, GrpcError } from 'synod/internal/grpc'
 import type { ChannelTls, GrpcChannel } from 'synod/internal/grpc'
 import { ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
-import {
-  explained,
-  isNoLeader,
-  mayBeApplied,
-  mayTryAnotherMember,
-  Rejected,
-  requireLeader,
-  Unknown,
-} from '../errors.ts'
+import { explained, isNoLeader, mayBeApplied, mayTryAnotherMember, requireLeader } from './member-errors.ts'
+import { Rejected, Unknown } from '../errors.ts'
 import type { WatchStream } from '../watches/watch-stream.ts'
 import type { Endpoint } from './endpoint.ts'
 import { firstResponse, keepAlivePath } from './first-response.ts'

@@ -1,6 +1,6 @@
 import { Code, GrpcError, startTimeout, withResolvers } from 'synod/internal/grpc'
 import type { CallOptions, ClientStream, ClientStreamHandler, GrpcChannel, UnaryOptions } from 'synod/internal/grpc'
-import { unresponsiveReason } from '../errors.ts'
+import { unresponsiveReason } from './member-errors.ts'
 
 /** A member that has been silent for longer than this must pass a health check before it gets another call. */
 const trustedMs = 1000
@@ -29,6 +29,7 @@ export class Connection implements GrpcChannel {
   /** `channel` must have been opened with `unref`. `timeout` is the time limit for a call, in milliseconds. */
   constructor(channel: GrpcChannel, timeout: number) {
     this.channel = channel
+    // The handshake can outlive the call that began it, so even with a short timeout it gets as long as a health check.
     this.connectMs = Math.max(timeout, healthCheckMs)
   }
 

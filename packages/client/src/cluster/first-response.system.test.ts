@@ -2,6 +2,7 @@ import { Code, serve } from 'synod/internal/grpc'
 import type { Route } from 'synod/internal/grpc'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { silent } from '../../../server/test/fixtures/one-node.ts'
+import { leaseResponse } from '../../test/fixtures/client/scripted-server.ts'
 import { renewLease } from '../leases/renewal.ts'
 import { Cluster } from './cluster.ts'
 import { endpointOf } from './endpoint.ts'
@@ -28,8 +29,7 @@ test('a lease is renewed through a proxy that cancels a stream when its client h
   let isClosed = false
   const cluster = await clusterWith({
     stream: (call) => ({
-      // A protobuf response: the tag 0x10 precedes the lease ID (1), and 0x18 the TTL (60 seconds).
-      message: () => void setImmediate(() => call.send(Uint8Array.of(0x10, 1, 0x18, 60))),
+      message: () => void setImmediate(() => call.send(leaseResponse({ id: Number(leaseId), ttl: 60 }))),
       halfClosed: () => {
         isClosed = true
         call.fail(Code.cancelled, 'context canceled')

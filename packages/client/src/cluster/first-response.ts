@@ -27,6 +27,7 @@ export async function firstResponse(
       path,
       {
         message: (response) => {
+          // Copy the bytes, because they are decoded only after this callback has returned.
           resolve(Uint8Array.from(response))
           stream.end()
         },

@@ -1,6 +1,7 @@
 import { GrpcError, withResolvers } from 'synod/internal/grpc'
 import type { Endpoint } from './endpoint.ts'
-import { explained, Rejected } from '../errors.ts'
+import { explained } from './member-errors.ts'
+import { Rejected } from '../errors.ts'
 import { firstOf } from './ready-endpoints.ts'
 import type { ReadyEndpoints } from './ready-endpoints.ts'
 
@@ -33,16 +34,16 @@ export class Hedge<Answer> {
   }
 
   /**
-   * Sends the request to the members that `ready` supplies. Resolves to undefined if none has responded. Rejects with
+   * Sends the request to the members that `search` supplies. Resolves to undefined if none has responded. Rejects with
    * `Rejected` if one refuses the request.
    */
-  async run(ready: ReadyEndpoints, send: Send<Answer>): Promise<{ readonly answer: Answer } | undefined> {
+  async run(search: ReadyEndpoints, send: Send<Answer>): Promise<{ readonly answer: Answer } | undefined> {
     const { callerSignal, cancellation, outcome } = this
     const abort = (): void => cancellation.abort(callerSignal?.reason)
     if (callerSignal?.aborted === true) abort()
     callerSignal?.addEventListener('abort', abort)
 
-    this.askInTurn(ready, send).catch(outcome.reject)
+    this.askInTurn(search, send).catch(outcome.reject)
     try {
       return await outcome.promise
     } finally {
@@ -53,14 +54,14 @@ export class Hedge<Answer> {
   }
 
   /** Sends the request to one ready member after another, until it is settled or no member is left. */
-  private async askInTurn(ready: ReadyEndpoints, send: Send<Answer>): Promise<void> {
-    for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
-      const attempt = this.attempt(endpoint, ready, send)
+  private async askInTurn(search: ReadyEndpoints, send: Send<Answer>): Promise<void> {
+    for (let endpoint = await search.next(); endpoint !== undefined; endpoint = await search.next()) {
+      const attempt = this.attempt(endpoint, search, send)
       this.attempts.push(attempt)
 
       // Wait for the response, but only for this member's share of the time. The last member gets all that is left.
-      const isLast = ready.remainingMembers === 0
-      await (isLast ? attempt : firstOf([attempt], ready.share))
+      const isLast = search.remainingMembers === 0
+      await (isLast ? attempt : firstOf([attempt], search.share))
       if (this.isSettled) return
       this.mayHaveOpenAttempts = true
     }
@@ -71,14 +72,14 @@ export class Hedge<Answer> {
   }
 
   /** Asks one member. Settles the request, unless the member fails in a way that lets another one serve it. */
-  private async attempt(endpoint: Endpoint, ready: ReadyEndpoints, send: Send<Answer>): Promise<void> {
+  private async attempt(endpoint: Endpoint, search: ReadyEndpoints, send: Send<Answer>): Promise<void> {
     try {
       const answer = await send(endpoint)
       this.outcome.resolve({ answer })
     } catch (error) {
-      if (error instanceof GrpcError && ready.failsOver(error)) {
+      if (error instanceof GrpcError && search.failsOver(error)) {
         // Note the reason, for the error message in case no member responds, and leave the request unsettled.
-        ready.failures.set(endpoint, error.message)
+        search.failures.set(endpoint, error.message)
         return
       }
 

@@ -1,7 +1,9 @@
 import { GrpcError } from 'synod/internal/grpc'
-import type { CallOptions, ClientStream, ClientStreamHandler, GrpcChannel } from 'synod/internal/grpc'
+import type { GrpcChannel } from 'synod/internal/grpc'
 import { ProtoReader, ProtoWriter } from 'synod/internal/wire'
-import { explained, mayTryAnotherMember, Rejected } from '../errors.ts'
+import { explained, mayTryAnotherMember } from './member-errors.ts'
+import { Rejected } from '../errors.ts'
+import { AuthenticatedChannel } from './authenticated-channel.ts'
 
 /** The user name and password that the client authenticates with. */
 export interface Credentials {
@@ -103,45 +105,10 @@ export class Login {
 function tokenIn(response: Uint8Array): string {
   const input = new ProtoReader(response)
   let token = ''
+  // `next` returns the next field's number, or 0 at the end of the message.
   for (let field = input.next(); field !== 0; field = input.next()) {
     if (field === tokenField) token = input.text()
     else input.skip()
   }
   return token
-}
-
-/** A channel that adds the user's token to every call. */
-class AuthenticatedChannel implements GrpcChannel {
-  private readonly channel: GrpcChannel
-  private readonly token: () => string
-
-  constructor(channel: GrpcChannel, token: () => string) {
-    this.channel = channel
-    this.token = token
-  }
-
-  private withToken(options: CallOptions = {}): CallOptions {
-    const token = this.token()
-    return token === '' ? options : { ...options, metadata: { ...options.metadata, token } }
-  }
-
-  async unary(path: string, message: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
-    return this.channel.unary(path, message, this.withToken(options))
-  }
-
-  async ready(): Promise<void> {
-    return this.channel.ready()
-  }
-
-  stream(path: string, handler: ClientStreamHandler, options?: CallOptions): ClientStream {
-    return this.channel.stream(path, handler, this.withToken(options))
-  }
-
-  close(): void {
-    this.channel.close()
-  }
-
-  get closed(): boolean {
-    return this.channel.closed
-  }
 }

@@ -68,6 +68,7 @@ export class Members {
       await this.connection(endpoint).ready()
     }
 
+    // A time limit must be positive, even if the deadline has just passed.
     await this.login.ensureLoggedIn(this.connection(endpoint), Math.max(1, deadline - performance.now()))
   }
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'synod/internal/core'
 import { GrpcError, startTimeout, withResolvers } from 'synod/internal/grpc'
 import type { Endpoint } from './endpoint.ts'
-import { isDiskFull, mayTryAnotherMember, unresponsiveReason } from '../errors.ts'
+import { isDiskFull, mayTryAnotherMember, unresponsiveReason } from './member-errors.ts'
 
 /** If a member has not responded after this time, the next one is tried in parallel. */
 const headStartMs = 1000

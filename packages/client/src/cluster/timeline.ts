@@ -63,9 +63,12 @@ export class Timelines {
     return (input) => {
       const answer = decode(input)
       const { header } = answer
+      // A response without a cluster ID (0) does not count here, just as it does not in `record`.
+      const hasGoneBack = header.clusterId !== 0n && header.revision < revision
+
       if (isFromOtherCluster(header, timeline.clusterId))
         this.replace(timeline, header, `its ID changed from ${hex(timeline.clusterId)} to ${hex(header.clusterId)}`)
-      else if (header.clusterId !== 0n && header.revision < revision)
+      else if (hasGoneBack)
         this.replace(timeline, header, `its revision went back from ${revision} to ${header.revision}`)
       else if (isFromLaterGeneration(header, timeline.generation))
         this.replace(timeline, header, 'it has continued from reverted volumes')

@@ -61,9 +61,11 @@ test('a write skips a member without a leader, and waits while no member has one
     const second = await new OneNode().start()
     const kv = connect([first.url, second.url])
 
+    // Only the second member has a leader.
     first.replica.leader = undefined
     await kv.put('a', '1')
 
+    // Neither has one, until the first becomes leader 10 ms later.
     second.replica.leader = undefined
     const waiting = kv.put('a', '3')
     setTimeout(() => (first.replica.leader = first.replica.self), 10)

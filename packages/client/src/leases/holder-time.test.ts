@@ -23,7 +23,7 @@ test("the holder's time lags by the delay of the quickest message", () => {
   const holderNow = holderClock(hour)
   const time = new HolderTime()
 
-  // Three messages carry a reading of the holder's clock, and take these many milliseconds to arrive.
+  // Three messages carry a reading of the holder's clock, and take 300, 2 and 5000 ms to arrive.
   const lags = [300, 2, 5000].map((delay) => {
     const reading = holderNow()
     vi.advanceTimersByTime(delay)

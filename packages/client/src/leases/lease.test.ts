@@ -16,7 +16,9 @@ test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's
   const clock = new LeaseClock()
   clock.renewed(clock.now(), ttlSeconds)
   const leaseId = 1n
-  const lease = new Lease(new Cluster({ endpoints: [], timeout: 1 }), leaseId, clock, () => undefined)
+  // The lease needs a cluster, but this test makes no calls.
+  const cluster = new Cluster({ endpoints: [], timeout: 1 })
+  const lease = new Lease(cluster, leaseId, clock, () => undefined)
 
   const listener = vi.fn<() => void>()
   lease.signal.addEventListener('abort', listener)
@@ -25,5 +27,6 @@ test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's
   lease.lose('it was revoked')
 
   expect(listener).toHaveBeenCalledOnce()
-  expect([lease.signal.aborted, derived.aborted]).toEqual([true, true])
+  expect(lease.signal.aborted).toBe(true)
+  expect(derived.aborted).toBe(true)
 })

@@ -3,9 +3,11 @@ import { putOf, rangeOf } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { LeaseLost } from '../errors.ts'
 import { isOutage, pause, tryOnceUnlessStopped } from '../cluster/retry.ts'
-import { guard, rangeIn, transact } from '../locks/turn.ts'
+import { guard } from '../locks/guard.ts'
+import { firstEntryOf, transact } from '../locks/key-requests.ts'
 import { releaseWithShortWait } from './lease.ts'
-import type { Lease, Leases } from './lease.ts'
+import type { Lease } from './lease.ts'
+import type { Leases } from './leases.ts'
 
 /** The key to keep in the store. */
 export interface Registered {
@@ -100,12 +102,12 @@ export class Registration implements AsyncDisposable {
 
     try {
       // One transaction puts the key, and then reads its create revision, which is older than the put if the key
-      // existed already. The empty lists are the transaction's conditions and its `else` branch.
+      // existed already.
       const put = putOf(key, value, { lease: lease.id })
       const read = rangeOf(key, { keysOnly: true })
-      const { responses } = await transact(this.cluster, [], [put, read], [], stop)
-      // `rangeIn` takes the first response of a list, so skip that of the put.
-      const createRevision = rangeIn(responses.slice(1))?.kvs[0]?.createRevision ?? 0
+      const { responses } = await transact(this.cluster, { success: [put, read] }, stop)
+      const [_putResponse, readResponse] = responses
+      const createRevision = firstEntryOf(readResponse)?.createRevision ?? 0
 
       // In the background, `guard` marks the lease as lost if another client deletes the key with this create revision.
       void guard(this.cluster, lease, key, createRevision)

@@ -1,7 +1,7 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { OneNode } from '../../../server/test/fixtures/one-node.ts'
 import { startedNode } from '../../../server/test/fixtures/started-node.ts'
-import { connect } from '../api/index.ts'
+import { connectForTest } from '../../test/fixtures/client/connect-for-test.ts'
 import type { Changes, Client } from '../api/index.ts'
 
 // A mirror is a client's in-memory copy of a range of keys, which a watch keeps up to date.
@@ -10,9 +10,7 @@ import type { Changes, Client } from '../api/index.ts'
 // member, whose history is compacted between the mirror's calls.
 
 function client({ url }: OneNode): Client {
-  const connected = connect(url, { namespace: 'ns/' })
-  onTestFinished(() => connected.close())
-  return connected
+  return connectForTest(url, { namespace: 'ns/' })
 }
 
 /** Compacts the member's history up to its current revision. */
@@ -23,9 +21,9 @@ function compact({ etcd: { member } }: OneNode): Promise<void> {
   })
 }
 
-/** Formats each change as "type key: previous value>new value". */
+/** Formats each change as text, such as `put a: [old] -> [new]`. */
 function described({ changes }: Changes): string[] {
-  return changes.map(({ type, key, value, previous }) => `${type} ${key}: ${previous?.value ?? ''}>${value}`)
+  return changes.map(({ type, key, value, previous }) => `${type} ${key}: [${previous?.value ?? ''}] -> [${value}]`)
 }
 
 test('a mirror applies each transaction as a whole', async () => {
@@ -40,7 +38,7 @@ test('a mirror applies each transaction as a whole', async () => {
   })
 
   await expect.poll(() => mirror.revision).toBe(revision)
-  expect(batches).toEqual([['put c: >2', 'put a: >2', 'delete b: 1>']])
+  expect(batches).toEqual([['put c: [] -> [2]', 'put a: [] -> [2]', 'delete b: [1] -> []']])
   // A list that was returned earlier does not change.
   expect(before).toMatchObject([{ key: 'b' }])
   expect(mirror.list()).toMatchObject([{ key: 'a' }, { key: 'c' }])
@@ -53,7 +51,7 @@ test('a mirror keeps binary keys apart, although they decode to the same text', 
   for (const byte of [0xfe, 0xff]) await kv.put(Uint8Array.of(byte), String(byte))
 
   await expect.poll(() => mirror.list().length).toBe(2)
-  expect(mirror.get(Uint8Array.of(0xfe))?.value).toBe('254')
+  expect(mirror.get(Uint8Array.of(0xfe))?.value).toBe(String(0xfe))
 })
 
 test('a mirror whose changes were compacted reads its range again, and reports the difference', async () => {
@@ -62,7 +60,7 @@ test('a mirror whose changes were compacted reads its range again, and reports t
   const writer = client(node)
   await writer.transaction({ do: ['changed', 'deleted', 'same'].map((put) => ({ put, value: '1' })) })
   const pages = kv.pages.bind(kv)
-  // The range changes, and is compacted, between the mirror's first read and its watch.
+  // A mirror reads its range with `pages`. The range changes, and is compacted, between that read and the watch.
   vi.spyOn(kv, 'pages').mockImplementationOnce(async function* (...args) {
     yield* pages(...args)
     await writer.put('changed', '2')
@@ -75,7 +73,7 @@ test('a mirror whose changes were compacted reads its range again, and reports t
   await using mirror = await kv.mirror({ prefix: '' }, { onChange: (batch) => batches.push(described(batch)) })
 
   await expect.poll(() => batches).toHaveLength(1)
-  expect(batches).toEqual([['put changed: 1>2', 'put new: >2', 'delete deleted: 1>']])
+  expect(batches).toEqual([['put changed: [1] -> [2]', 'put new: [] -> [2]', 'delete deleted: [1] -> []']])
 
   await writer.put('later', '3')
   await expect.poll(() => mirror.list().map(({ key }) => key)).toEqual(['changed', 'later', 'new', 'same'])

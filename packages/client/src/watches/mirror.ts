@@ -1,13 +1,14 @@
 import { Code } from 'synod/internal/grpc'
-import { noBytes } from 'synod/internal/wire'
 import type { Entry } from '../entry.ts'
-import { isCompactedRead, isFutureRead, Rejected } from '../errors.ts'
+import { isCompactedRead, isFutureRead } from '../cluster/member-errors.ts'
+import { Rejected } from '../errors.ts'
 import { bytesOf } from '../keys.ts'
 import type { Bytes } from '../keys.ts'
 import { isTemporary, pause, tryOnceUnlessStopped } from '../cluster/retry.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import type { Found, Written } from '../transaction.ts'
 import type { Change, Changes } from './changes.ts'
+import { copyOf, difference, mapKeyOf, withOwnBytes, type Copy } from './range-copy.ts'
 
 /**
  * After the cluster has been recovered, a mirror waits this long before it reads the range again. Clients that keep a
@@ -30,12 +31,6 @@ export interface MirrorSource {
    * Yields the changes from the revision `from` on. It waits through outages, and ends if the keys must be read again.
    */
   watch(from: number, timeline: Timeline, signal: AbortSignal): AsyncIterable<Changes>
-}
-
-/** The entries of the range at one revision. The map's keys come from `mapKeyOf`. */
-interface Copy {
-  readonly entries: Map<string, Entry>
-  revision: number
 }
 
 /** A copy, with the timeline (the cluster's unbroken history) that its revision belongs to. */
@@ -193,49 +188,4 @@ export class Mirror implements AsyncDisposable {
     this.sorted = undefined
     this.onChange?.({ revision, changes: applied })
   }
-}
-
-/** A key as a string for a `Map`. Unlike UTF-8, Latin-1 gives different strings for different binary keys. */
-function mapKeyOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
-}
-
-/** Copies an entry's bytes. They are views of its whole response, which a long-lived entry must not keep in memory. */
-function withOwnBytes(entry: Entry): Entry {
-  return { ...entry, keyBytes: new Uint8Array(entry.keyBytes), valueBytes: new Uint8Array(entry.valueBytes) }
-}
-
-async function copyOf(pages: AsyncIterable<Found & Written>): Promise<Copy> {
-  const copy: Copy = { entries: new Map(), revision: 0 }
-  for await (const { entries, revision } of pages) {
-    for (const entry of entries) copy.entries.set(mapKeyOf(entry.keyBytes), withOwnBytes(entry))
-    copy.revision = revision
-  }
-  return copy
-}
-
-/** Compares all fields, not just the revision: after a recovery, the same revision may hold a different write. */
-function isSame(before: Entry | undefined, after: Entry): boolean {
-  return (
-    before?.modRevision === after.modRevision &&
-    before.createRevision === after.createRevision &&
-    before.version === after.version &&
-    before.lease === after.lease &&
-    Buffer.compare(before.valueBytes, after.valueBytes) === 0
-  )
-}
-
-/**
- * The changes that turn the copy `before` into the second copy. The revision at which a key was deleted is unknown, so
- * a deletion gets the revision of the second copy.
- */
-function difference(before: Copy, { entries, revision }: Copy): Changes {
-  const changes: Change[] = []
-  const deletion = { value: '', valueBytes: noBytes, version: 0, createRevision: 0, modRevision: revision, lease: 0n }
-
-  for (const [id, entry] of entries) if (!isSame(before.entries.get(id), entry)) changes.push({ type: 'put', ...entry })
-  for (const [id, { key, keyBytes }] of before.entries)
-    if (!entries.has(id)) changes.push({ type: 'delete', key, keyBytes, ...deletion })
-
-  return { revision, changes: changes.toSorted((a, b) => a.modRevision - b.modRevision) }
 }

@@ -4,7 +4,8 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { isTemporary } from '../cluster/retry.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
 import type { Timeline } from '../cluster/timeline.ts'
-import { ClusterReplaced, isCompactedRead, isFutureRead } from '../errors.ts'
+import { isCompactedRead, isFutureRead } from '../cluster/member-errors.ts'
+import { ClusterReplaced } from '../errors.ts'
 import type { Followed } from './watch-stream.ts'
 
 /**

@@ -9,7 +9,7 @@ import {
 } from 'synod/internal/wire'
 import type { WatchCreate, WatchResponse } from 'synod/internal/wire'
 import { healthCheckMs } from '../cluster/connection.ts'
-import { requireLeader } from '../errors.ts'
+import { requireLeader } from '../cluster/member-errors.ts'
 
 /** The range to watch, and the first revision to report. Revision 0 means from now on. */
 export type Followed = Pick<WatchCreate, 'key' | 'rangeEnd' | 'startRevision' | 'prevKv'>
@@ -73,6 +73,7 @@ export class WatchStream {
     this.call = channel.stream(
       '/etcdserverpb.Watch/Watch',
       { message: (message) => this.receive(message), ended: (error) => this.fail(error) },
+      // A member without a leader learns of no changes. This makes it refuse the stream, so the watches move elsewhere.
       { metadata: requireLeader },
     )
     // A frozen member keeps its connections open and sends nothing, just like one whose keys do not change. Only a
