@@ -26,6 +26,24 @@ export const elementBytes = 16
 export const metaBytes = 64
 export const bucketBytes = 16
 
+/** The offsets of the fields in a page's head. */
+export const headOffsets = { id: 0, kind: 8, count: 10, overflow: 12 } as const
+/** The offsets of the fields in an element of a branch page. */
+export const branchOffsets = { keyPosition: 0, keyLength: 4, child: 8 } as const
+/** The offsets of the fields in an element of a leaf page. */
+export const leafOffsets = { kind: 0, keyPosition: 4, keyLength: 8, valueLength: 12 } as const
+/** The offsets of the fields that we use in a meta page, counted from the end of its head. */
+export const metaOffsets = {
+  magic: 0,
+  version: 4,
+  pageBytes: 8,
+  root: 16,
+  freeList: 32,
+  pages: 40,
+  transaction: 48,
+  checksum: 56,
+} as const
+
 export const pageKinds = { branch: 1, leaf: 2, meta: 4, freeList: 16 } as const
 /** The kind of a row whose value is a bucket. */
 export const bucketRow = 1

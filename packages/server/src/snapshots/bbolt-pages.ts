@@ -1,4 +1,16 @@
-import { elementBytes, magic, metaBytes, metaChecksum, pageHeadBytes, pageKinds, version } from './bbolt-format.ts'
+import {
+  branchOffsets,
+  elementBytes,
+  headOffsets,
+  leafOffsets,
+  magic,
+  metaBytes,
+  metaChecksum,
+  metaOffsets,
+  pageHeadBytes,
+  pageKinds,
+  version,
+} from './bbolt-format.ts'
 
 // Encodes the pages of a bbolt database, the file format of etcd's data and of our backups. A page has a head, and then
 // an element of fixed size for each row (in a leaf) or child page (in a branch). The keys and values follow the
@@ -17,6 +29,8 @@ export interface Child {
   readonly id: number
   readonly first: SizedRow
 }
+
+const littleEndian = true
 
 export const pageBytes = 4096
 /** The ID of the page that lists the free pages. Pages 0 and 1 are the meta pages. */
@@ -57,10 +71,10 @@ export class Chunk {
   addPage(id: number, pageKind: number, count: number, usedBytes: number): number {
     const { view, length: at } = this
     const overflowPages = pagesFor(usedBytes) - 1
-    view.setBigUint64(at, BigInt(id), true)
-    view.setUint16(at + 8, pageKind, true)
-    view.setUint16(at + 10, count, true)
-    view.setUint32(at + 12, overflowPages, true)
+    view.setBigUint64(at + headOffsets.id, BigInt(id), littleEndian)
+    view.setUint16(at + headOffsets.kind, pageKind, littleEndian)
+    view.setUint16(at + headOffsets.count, count, littleEndian)
+    view.setUint32(at + headOffsets.overflow, overflowPages, littleEndian)
 
     this.length += pagesFor(usedBytes) * pageBytes
     return at + pageHeadBytes
@@ -75,10 +89,10 @@ export class Chunk {
     let elementAt = this.addPage(id, pageKinds.leaf, rows.length, usedBytes)
     let dataAt = elementAt + rows.length * elementBytes
     for (const row of rows) {
-      view.setUint32(elementAt, rowKind, true)
-      view.setUint32(elementAt + 4, dataAt - elementAt, true)
-      view.setUint32(elementAt + 8, row.keyLength, true)
-      view.setUint32(elementAt + 12, row.valueLength, true)
+      view.setUint32(elementAt + leafOffsets.kind, rowKind, littleEndian)
+      view.setUint32(elementAt + leafOffsets.keyPosition, dataAt - elementAt, littleEndian)
+      view.setUint32(elementAt + leafOffsets.keyLength, row.keyLength, littleEndian)
+      view.setUint32(elementAt + leafOffsets.valueLength, row.valueLength, littleEndian)
 
       row.writeKey(buffer, dataAt)
       row.writeValue(buffer, dataAt + row.keyLength)
@@ -97,9 +111,9 @@ export class Chunk {
     let elementAt = this.addPage(id, pageKinds.branch, children.length, usedBytes)
     let dataAt = elementAt + children.length * elementBytes
     for (const { id: child, first } of children) {
-      view.setUint32(elementAt, dataAt - elementAt, true)
-      view.setUint32(elementAt + 4, first.keyLength, true)
-      view.setBigUint64(elementAt + 8, BigInt(child), true)
+      view.setUint32(elementAt + branchOffsets.keyPosition, dataAt - elementAt, littleEndian)
+      view.setUint32(elementAt + branchOffsets.keyLength, first.keyLength, littleEndian)
+      view.setBigUint64(elementAt + branchOffsets.child, BigInt(child), littleEndian)
 
       first.writeKey(buffer, dataAt)
 
@@ -110,18 +124,18 @@ export class Chunk {
 
   /** Writes one of the two meta pages. `pages` is the number of pages in the file. */
   addMeta(id: 0 | 1, pages: number): void {
-    const at = this.addPage(id, pageKinds.meta, 0, pageBytes)
+    const at = this.addPage(id, pageKinds.meta, /* count */ 0, pageBytes)
     const meta = this.buffer.subarray(at, at + metaBytes)
-    // The fields at the offsets 12 and 24 stay 0.
-    meta.writeUInt32LE(magic, 0)
-    meta.writeUInt32LE(version, 4)
-    meta.writeUInt32LE(pageBytes, 8)
-    meta.writeBigUInt64LE(BigInt(rootPage), 16)
-    meta.writeBigUInt64LE(BigInt(freeListPage), 32)
-    meta.writeBigUInt64LE(BigInt(pages), 40)
+    // The fields that are not written here stay 0.
+    meta.writeUInt32LE(magic, metaOffsets.magic)
+    meta.writeUInt32LE(version, metaOffsets.version)
+    meta.writeUInt32LE(pageBytes, metaOffsets.pageBytes)
+    meta.writeBigUInt64LE(BigInt(rootPage), metaOffsets.root)
+    meta.writeBigUInt64LE(BigInt(freeListPage), metaOffsets.freeList)
+    meta.writeBigUInt64LE(BigInt(pages), metaOffsets.pages)
     // The transaction number only has to differ between the two meta pages.
-    meta.writeBigUInt64LE(BigInt(id), 48)
+    meta.writeBigUInt64LE(BigInt(id), metaOffsets.transaction)
     // The last field is the checksum of all that precede it.
-    meta.writeBigUInt64LE(metaChecksum(meta.subarray(0, 56)), 56)
+    meta.writeBigUInt64LE(metaChecksum(meta.subarray(0, metaOffsets.checksum)), metaOffsets.checksum)
   }
 }

@@ -1,11 +1,15 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import {
+  branchOffsets,
   bucketBytes,
   bucketRow,
   elementBytes,
+  headOffsets,
+  leafOffsets,
   magic,
   metaBytes,
   metaChecksum,
+  metaOffsets,
   pageHeadBytes,
   pageKinds,
   version,
@@ -35,8 +39,10 @@ interface Page {
   readonly count: number
 }
 
-const smallestPage = 512
-const largestPage = 64 * 1024
+/** The first meta page is at offset 0. The second is one page later, so each possible page size is a candidate. */
+const metaPageOffsets = [0, 512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536]
+/** A snapshot file in a Synod member's data directory begins with this text. */
+const internalSnapshotMagic = 'SYNODSNP'
 /** bbolt's trees are shallow, so a greater depth means a cycle. */
 const levelsMax = 64
 
@@ -66,7 +72,7 @@ export class BboltFile {
         )
       }
 
-      for (const { kind, key, value } of this.rowsBelow(this.meta.root, 0))
+      for (const { kind, key, value } of this.rowsBelow(this.meta.root, /* level */ 0))
         if (kind === bucketRow) this.buckets.set(Buffer.from(key).toString(), value)
     } catch (error) {
       this.close()
@@ -106,8 +112,12 @@ export class BboltFile {
     const root = Number(header.readBigUInt64LE())
     // The value begins with the ID of the top page of the bucket's tree. A small bucket has 0 there and no tree: its
     // only leaf page is stored in the rest of the value.
-    if (root === 0) yield* this.rowsInLeaf(this.parsePage(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
-    else yield* this.rowsBelow(root, 0, from)
+    if (root === 0) {
+      const inlineLeaf = this.parsePage(header.subarray(bucketBytes), `the bucket ${bucket}`)
+      yield* this.rowsInLeaf(inlineLeaf, bucket)
+    } else {
+      yield* this.rowsBelow(root, /* level */ 0, from)
+    }
   }
 
   /** Yields the rows of the subtree whose top is the page `id`. `level` is that page's depth, 0 for the whole tree. */
@@ -126,8 +136,7 @@ export class BboltFile {
       const hasNext = i + 1 < page.count
       if (from !== undefined && hasNext && branchKey(page, elementAt + elementBytes).compare(from) <= 0) continue
 
-      // A branch element has the position and the length of its key (u32 each), and then the child's page ID.
-      const child = Number(page.bytes.readBigUInt64LE(elementAt + 8))
+      const child = Number(page.bytes.readBigUInt64LE(elementAt + branchOffsets.child))
       yield* this.rowsBelow(child, level + 1, from)
     }
   }
@@ -138,13 +147,12 @@ export class BboltFile {
       const elementAt = pageHeadBytes + i * elementBytes
       if (elementAt + elementBytes > bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
 
-      // A leaf element has four u32: the row's kind, the distance to its key, the key's length and the value's length.
-      const keyStart = elementAt + bytes.readUInt32LE(elementAt + 4)
-      const valueStart = keyStart + bytes.readUInt32LE(elementAt + 8)
-      const end = valueStart + bytes.readUInt32LE(elementAt + 12)
+      const keyStart = elementAt + bytes.readUInt32LE(elementAt + leafOffsets.keyPosition)
+      const valueStart = keyStart + bytes.readUInt32LE(elementAt + leafOffsets.keyLength)
+      const end = valueStart + bytes.readUInt32LE(elementAt + leafOffsets.valueLength)
       if (end > bytes.length) throw this.damaged(`${name} ends before its row ${i}`)
       yield {
-        kind: bytes.readUInt32LE(elementAt),
+        kind: bytes.readUInt32LE(elementAt + leafOffsets.kind),
         key: bytes.subarray(keyStart, valueStart),
         value: bytes.subarray(valueStart, end),
       }
@@ -156,12 +164,12 @@ export class BboltFile {
     // Pages 0 and 1 are the meta pages.
     if (!(id > 1 && id < pages)) throw this.damaged(`it refers to page ${id} of ${pages}`)
 
-    // A page's head has its ID (at offset 0), kind (8), number of elements (10) and number of overflow pages (12). The
-    // overflow pages follow it directly, and hold the contents that did not fit.
     const head = this.readBytes(id * pageBytes, pageHeadBytes)
-    const storedId = Number(head.readBigUInt64LE())
+    const storedId = Number(head.readBigUInt64LE(headOffsets.id))
     if (storedId !== id) throw this.damaged(`page ${id} has the ID ${storedId}`)
-    const overflow = head.readUInt32LE(12)
+
+    // Overflow pages follow the page directly, and hold the contents that did not fit.
+    const overflow = head.readUInt32LE(headOffsets.overflow)
     if (id + overflow >= pages)
       throw this.damaged(`page ${id} has ${overflow} overflow pages, which extend past the end`)
 
@@ -170,7 +178,7 @@ export class BboltFile {
 
   private parsePage(bytes: Buffer, name: string): Page {
     if (bytes.length < pageHeadBytes) throw this.damaged(`${name} has ${bytes.length} bytes`)
-    return { bytes, kind: bytes.readUInt16LE(8), count: bytes.readUInt16LE(10) }
+    return { bytes, kind: bytes.readUInt16LE(headOffsets.kind), count: bytes.readUInt16LE(headOffsets.count) }
   }
 
   /** Returns fewer than `length` bytes if the file ends first. */
@@ -186,13 +194,12 @@ export class BboltFile {
   }
 
   /**
-   * Returns the newer of the two meta pages, or the only valid one. The first is at offset 0, and the second one page
-   * later. But the page size is itself stored in the meta pages, and the first may be damaged. So this looks for the
-   * second at every possible page size: 512, 1024 and so on.
+   * Returns the newer of the two meta pages, or the only valid one. We have to search for the second, because the page
+   * size is itself stored in the meta pages, and the first may be damaged.
    */
   private newestMeta(): Meta {
     const found: Meta[] = []
-    for (let at = 0; at <= largestPage; at = Math.max(smallestPage, 2 * at)) {
+    for (const at of metaPageOffsets) {
       const meta = readMeta(this.readBytes(at + pageHeadBytes, metaBytes))
       // A second meta page is real only if it lies where its own page size says that it should.
       if (meta !== undefined && (at === 0 || at === meta.pageBytes)) found.push(meta)
@@ -201,8 +208,9 @@ export class BboltFile {
     const [newest] = found.toSorted((a, b) => Number(b.transaction - a.transaction))
     if (newest !== undefined) return newest
 
-    // This is no bbolt database. A likely mistake is to name a snapshot file from a member's data directory.
-    const isInternalSnapshot = this.readBytes(0, 8).toString('latin1') === 'SYNODSNP'
+    // This is not a bbolt database. A likely mistake is to name a snapshot file from a member's data directory.
+    const start = this.readBytes(0, internalSnapshotMagic.length)
+    const isInternalSnapshot = start.toString('latin1') === internalSnapshotMagic
     throw new SnapshotUnusable(
       isInternalSnapshot
         ? `${this.path} is a member's internal snapshot, not a backup: create a backup with synod snapshot save`
@@ -218,20 +226,24 @@ export class BboltFile {
 /** The first key of the child that a branch element points to. Empty if the page ends before the element. */
 function branchKey({ bytes }: Page, elementAt: number): Buffer {
   if (elementAt + elementBytes > bytes.length) return Buffer.alloc(0)
-  const at = elementAt + bytes.readUInt32LE(elementAt)
-  return bytes.subarray(at, at + bytes.readUInt32LE(elementAt + 4))
+  const at = elementAt + bytes.readUInt32LE(elementAt + branchOffsets.keyPosition)
+  return bytes.subarray(at, at + bytes.readUInt32LE(elementAt + branchOffsets.keyLength))
 }
 
 /** Returns undefined unless the bytes are a meta page with a valid checksum. */
 function readMeta(bytes: Buffer): Meta | undefined {
-  if (bytes.length < metaBytes || bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(4) !== version) return undefined
-  // The last field, at offset 56, is the checksum of all that precede it.
-  if (bytes.readBigUInt64LE(56) !== metaChecksum(bytes.subarray(0, 56))) return undefined
+  if (bytes.length < metaBytes) return undefined
+  if (bytes.readUInt32LE(metaOffsets.magic) !== magic) return undefined
+  if (bytes.readUInt32LE(metaOffsets.version) !== version) return undefined
+
+  // The last field is the checksum of all that precede it.
+  const checksum = metaChecksum(bytes.subarray(0, metaOffsets.checksum))
+  if (bytes.readBigUInt64LE(metaOffsets.checksum) !== checksum) return undefined
 
   return {
-    pageBytes: bytes.readUInt32LE(8),
-    root: Number(bytes.readBigUInt64LE(16)),
-    pages: Number(bytes.readBigUInt64LE(40)),
-    transaction: bytes.readBigUInt64LE(48),
+    pageBytes: bytes.readUInt32LE(metaOffsets.pageBytes),
+    root: Number(bytes.readBigUInt64LE(metaOffsets.root)),
+    pages: Number(bytes.readBigUInt64LE(metaOffsets.pages)),
+    transaction: bytes.readBigUInt64LE(metaOffsets.transaction),
   }
 }

@@ -6,8 +6,7 @@ import { freePorts } from '../../test/fixtures/ports.ts'
 import { runHere, synod } from '../../test/fixtures/processes.ts'
 import { NodeDisk } from 'synod/internal/runtime'
 
-// Goal: neither an interrupted import nor a run of etcd leaves a directory that is misread. Method: a signal while the
-// import writes, and the files that a killed import or etcd leaves.
+// Neither an interrupted import nor a run of etcd leaves a data directory that is later misread.
 // `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
 
 /** Imports a snapshot that etcd 3.7 has saved. */
@@ -16,6 +15,7 @@ async function restore(directory: string): ReturnType<typeof runHere> {
   return runHere(['snapshot', 'restore', file, '--data-dir', directory])
 }
 
+/** The flags for a member that listens on free ports. */
 async function listenFlags(): Promise<string[]> {
   const port = await freePorts(2)
   return [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`]
@@ -37,9 +37,13 @@ test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (
   // Call the command's own handler for Ctrl-C, which is the one that was added last.
   duringImport(() => process.listeners('SIGINT').at(-1)?.('SIGINT'))
 
-  expect(await restore(directory)).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
+  const interrupted = await restore(directory)
+
+  // 130 is the usual exit code after SIGINT.
+  expect(interrupted).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
   expect(readdirSync(parent).filter((file) => !file.startsWith('.lock'))).toEqual([])
 
+  // Nothing is left that would block another attempt.
   expect(await restore(directory)).toMatchObject({ code: 0 })
 })
 
@@ -47,7 +51,9 @@ test('start, doctor and another import all explain an import that was killed', a
   // Recreate the files that exist halfway through an import.
   const source = folderWith({})
   let names: string[] = []
-  duringImport(() => (names = readdirSync(source)))
+  duringImport(() => {
+    names = readdirSync(source)
+  })
   await restore(source)
   const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))
 
@@ -64,9 +70,12 @@ test('an import leaves a file where etcd would create its directory', async () =
   await restore(directory)
 
   expect(statSync(join(directory, 'member')).isFile()).toBe(true)
+
+  // Synod's own commands do not mistake that file for etcd's data.
   const doctor = await runHere(['doctor', '--data-dir', directory, ...(await listenFlags())])
   expect(doctor.stdout).not.toContain('etcd has')
-  expect((await runHere(['snapshot', 'status', directory])).stderr).toContain('synod snapshot save --data-dir')
+  const status = await runHere(['snapshot', 'status', directory])
+  expect(status.stderr).toContain('synod snapshot save --data-dir')
 })
 
 test("start and doctor report that etcd has run in a member's directory", async () => {

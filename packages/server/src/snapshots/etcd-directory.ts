@@ -1,17 +1,15 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { isError, isInstance } from 'synod/internal/core'
 import { hasExclusiveFlock } from 'synod/internal/runtime'
 import { WireError } from 'synod/internal/wire'
 import type { ReplicatedStore } from 'synod/internal/store'
-import { messageOf } from '../base/exit.ts'
-import { BboltFile } from './bbolt-reader.ts'
-import { NotReplayable, replay } from './etcd-replay.ts'
-import { bucketNames } from './etcd-rows.ts'
+import { readBookkeeping } from './etcd-bookkeeping.ts'
+import { replay } from './etcd-replay.ts'
+import { NotReplayable } from './etcd-requests.ts'
 import { readWal, walFiles } from './etcd-wal.ts'
 import type { LogPosition } from './etcd-wal.ts'
 import { readSnapshot } from './read-snapshot.ts'
-import { SnapshotUnusable } from './snapshot-unusable.ts'
+import { SnapshotUnusable, withReadErrors } from './snapshot-unusable.ts'
 
 // Reads the data directory of an etcd member, which `synod snapshot restore` imports. It holds a bbolt database in
 // `member/snap/db`, and a write-ahead log (WAL) in `member/wal`.
@@ -83,7 +81,8 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
       `${database} is in use by a running etcd. Stop etcd first, or import the file that \`etcdctl snapshot save\` writes`,
     )
   }
-  if (!existsSync(wal) || withReadErrors(wal, () => walFiles(wal)).length === 0) {
+  const hasWalFiles = existsSync(wal) && withReadErrors(wal, () => walFiles(wal)).length > 0
+  if (!hasWalFiles) {
     throw new SnapshotUnusable(
       `${wal} has no WAL files, which may hold acknowledged writes. If etcd ran with --wal-dir, name it in --etcd-wal-dir`,
     )
@@ -107,72 +106,5 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
         '`etcdctl snapshot save` writes. If etcd does not start, use ' +
         `another member's directory. To accept the loss, copy ${database} elsewhere and restore it with --skip-hash-check`,
     )
-  }
-}
-
-export interface EtcdMember {
-  readonly name: string
-  readonly peerUrls: readonly string[]
-}
-
-/** Reads the members from etcd's data directory, where etcd may be running. Throws `SnapshotUnusable` if it cannot. */
-export function readEtcdMembers(directory: string): EtcdMember[] {
-  const database = join(directory, 'member/snap/db')
-  const bookkeeping = withReadErrors(database, () => readBookkeeping(database))
-  const members = bookkeeping.members.map(memberIn)
-  if (members.length > 0 && members.every((member) => member !== undefined)) return members
-  throw new SnapshotUnusable(`${database} does not have the name and peer URLs of every member`)
-}
-
-/**
- * Parses a row of the bucket `members`. Returns undefined if it is incomplete: a member has no name until it starts.
- */
-function memberIn(row: Uint8Array): EtcdMember | undefined {
-  try {
-    const { name, peerURLs }: Record<string, unknown> = Object(JSON.parse(Buffer.from(row).toString()))
-
-    const isComplete = typeof name === 'string' && name !== '' && Array.isArray(peerURLs)
-    return isComplete ? { name, peerUrls: peerURLs.map(String) } : undefined
-  } catch (error) {
-    if (isInstance(error, SyntaxError)) return undefined
-    throw error
-  }
-}
-
-/**
- * Runs `read`, and turns an error of the file system into `SnapshotUnusable`. Such errors are to be expected, because
- * only etcd's user may read its files.
- */
-function withReadErrors<Result>(path: string, read: () => Result): Result {
-  try {
-    return read()
-  } catch (error) {
-    if (!(isError(error) && 'syscall' in error)) throw error
-    throw new SnapshotUnusable(`${path} cannot be read: ${messageOf(error)}`)
-  }
-}
-
-/** What etcd's database says about etcd itself, besides the clients' data. */
-interface Bookkeeping {
-  /** The index of the last log entry that the database records as applied. */
-  readonly applied: number
-  /** Whether an alarm is active, such as the one for a full database. etcd may reject writes then. */
-  readonly hasAlarm: boolean
-  /** A JSON object for each member. */
-  readonly members: readonly Uint8Array[]
-}
-
-function readBookkeeping(database: string): Bookkeeping {
-  const file = new BboltFile(database)
-  try {
-    const metaRows = [...file.rows(bucketNames.meta)]
-    const index = metaRows.find(({ key }) => Buffer.from(key).toString() === 'consistent_index')?.value
-    return {
-      applied: index?.length === 8 ? Number(Buffer.from(index).readBigUInt64BE()) : 0,
-      hasAlarm: [...file.rows('alarm')].length > 0,
-      members: [...file.rows('members')].map(({ value }) => value),
-    }
-  } finally {
-    file.close()
   }
 }

@@ -31,9 +31,11 @@ export const compactionRows = { finished: 'finishedCompactRev', scheduled: 'sche
 export const storageVersionRow: Row = { key: Buffer.from('storageVersion'), value: Buffer.from('3.6.0') }
 
 export const revisionBytes = 17
+/** Where the parts of a revision begin. Its number is at 0. */
+const offsets = { underscore: 8, position: 9 } as const
 const underscore = 0x5f
-/** Follows the revision of a deletion. */
-export const letterT = 0x74
+/** The letter "t", which follows the revision of a deletion. */
+export const tombstoneMark = 0x74
 
 /** A change of a key, as etcd stores it. */
 export interface ChangeRow {
@@ -58,11 +60,11 @@ export function revisionKey(revision: number, position: number): Uint8Array {
  * half of its u64 is written.
  */
 export function writeRevision(bytes: Buffer, at: number, revision: number, position: number): void {
-  // The number is in bytes 0 to 7, the underscore in byte 8, and the position in bytes 9 to 16.
+  // Each u64 is written as two halves of four bytes, which needs no `bigint`.
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), at)
   bytes.writeUInt32BE(revision >>> 0, at + 4)
-  bytes[at + 8] = underscore
-  bytes.writeUInt32BE(position, at + 13)
+  bytes[at + offsets.underscore] = underscore
+  bytes.writeUInt32BE(position, at + offsets.position + 4)
 }
 
 /** Returns undefined if the bytes are not a revision. */
@@ -70,12 +72,14 @@ export function readRevision(
   bytes: Uint8Array,
 ): Pick<ChangeRow, 'modRevision' | 'position' | 'isDeletion'> | undefined {
   const { length } = bytes
-  const isDeletion = length === revisionBytes + 1 && bytes[revisionBytes] === letterT
-  if ((length !== revisionBytes && !isDeletion) || bytes[8] !== underscore) return undefined
+  const isDeletion = length === revisionBytes + 1 && bytes[revisionBytes] === tombstoneMark
+  const isPut = length === revisionBytes
+  if (!isPut && !isDeletion) return undefined
+  if (bytes[offsets.underscore] !== underscore) return undefined
 
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
   const modRevision = Number(view.readBigUInt64BE())
-  const position = Number(view.readBigUInt64BE(9))
+  const position = Number(view.readBigUInt64BE(offsets.position))
   if (!Number.isSafeInteger(modRevision) || position > 0xffff_ffff) return undefined
   return { modRevision, position, isDeletion }
 }

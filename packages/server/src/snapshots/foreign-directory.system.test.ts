@@ -13,7 +13,7 @@ import { runHere } from '../../test/fixtures/processes.ts'
 // "late" and before it committed that to its database.
 // `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
 
-/** Returns a directory whose subdirectory `etcd` is etcd's data directory. */
+/** Creates a directory whose subdirectory `etcd` is etcd's data directory. */
 function withEtcd(): string {
   return join(etcdDirectory(recorded('3.5-killed.db'), recorded('3.5-killed.wal')), '..')
 }
@@ -30,16 +30,18 @@ describe('etcd’s data directory', () => {
     const parent = withEtcd()
     const before = readdirSync(parent, { recursive: true })
     const port = await freePorts(6)
-    const ports = {
+    const portFlagsByCommand: Record<string, string[]> = {
       start: [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`],
       'cluster dev': [`--base-port=${port}`],
-    }[command]
+    }
+    const portFlags = portFlagsByCommand[command] ?? []
 
     // The data is also found from its parent, and from directories inside it.
     for (const below of ['etcd', '.', 'etcd/member', 'etcd/member/wal', 'etcd/member/new']) {
-      const args = [...command.split(' '), ...(ports ?? []), '--data-dir', join(parent, below)]
+      const args = [...command.split(' '), ...portFlags, '--data-dir', join(parent, below)]
       const { code, stderr } = await runHere(args)
-      expect([code, stderr]).toEqual([2, expect.stringContaining(`snapshot restore ${parent}/etcd --data-dir`)])
+      expect(code).toBe(2)
+      expect(stderr).toContain(`snapshot restore ${parent}/etcd --data-dir`)
     }
 
     expect(readdirSync(parent, { recursive: true })).toEqual(before)
@@ -80,17 +82,21 @@ describe('etcd’s data directory', () => {
 })
 
 test.each([
-  // PostgreSQL, ZooKeeper, and a Synod member's directory one level down.
-  [['data/PG_VERSION'], 'other'],
-  [['version-2/log.1'], 'other'],
-  [['default/identity', 'default/openings'], 'synod'],
-  // Harmless files.
-  [['lost+found/member/wal/x', '.snapshot/hourly/openings', 'README', 'certs/ca.crt', 'member/list.txt'], undefined],
-  // What a forced new cluster leaves behind.
-  [['new-cluster/identity', 'old-cluster-1/openings'], undefined],
-  // A directory that has Synod's own data, although etcd's is there too.
-  [['identity', 'member/snap/db'], undefined],
-])('a directory with %j has foreign data of the kind %s', (names, kind) => {
+  { what: "PostgreSQL's data", names: ['data/PG_VERSION'], kind: 'other' },
+  { what: "ZooKeeper's data", names: ['version-2/log.1'], kind: 'other' },
+  { what: 'a Synod member one level down', names: ['default/identity', 'default/openings'], kind: 'synod' },
+  {
+    what: 'harmless files',
+    names: ['lost+found/member/wal/x', '.snapshot/hourly/openings', 'README', 'certs/ca.crt', 'member/list.txt'],
+    kind: undefined,
+  },
+  {
+    what: 'leftovers of --force-new-cluster',
+    names: ['new-cluster/identity', 'old-cluster-1/openings'],
+    kind: undefined,
+  },
+  { what: "Synod's data beside etcd's", names: ['identity', 'member/snap/db'], kind: undefined },
+])('a directory with $what has foreign data of the kind $kind', ({ names, kind }) => {
   const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))
 
   expect(findForeignData(directory)?.kind).toBe(kind)

@@ -22,5 +22,6 @@ test('every revision counts once, although the database is read in slices and et
   onTestFinished(() => hasChanged.mockRestore())
 
   expect(importedSize(file)).toBe(store.sizeBytes)
+  // Each attempt to read a slice asks once, so this confirms that there were several slices.
   expect(hasChanged.mock.calls.length).toBeGreaterThan(3)
 })

@@ -1,35 +1,11 @@
-import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { isError } from 'synod/internal/core'
-import { engines } from 'synod/internal/assembly'
-import type { EngineName } from 'synod/internal/assembly/names'
-import type { Digest, Disk, DiskError, Membership } from 'synod/internal/core'
-import { defaultMemberOptions, restoredSnapshot, StateDigest, writeRestored } from 'synod/internal/member'
-import {
-  createDirectory,
-  lockDirectory,
-  nativeChecksum,
-  nativeDigest,
-  NodeDisk,
-  StartFailed,
-} from 'synod/internal/runtime'
-import type { ReplicatedStore } from 'synod/internal/store'
+import type { DiskError } from 'synod/internal/core'
+import { createDirectory, lockDirectory, NodeDisk, StartFailed } from 'synod/internal/runtime'
 import { CommandError, exitCodes } from '../base/exit.ts'
 import { markRestored, markRestoring, restoringFile } from './directory-markers.ts'
-
-/** Describes the data directory to create: whose it is, and the state that it starts with. */
-export interface RestoredDirectory {
-  readonly directory: string
-  readonly engine: EngineName
-  /** The cluster's ID. */
-  readonly cluster: string
-  /** This member's ID. */
-  readonly self: string
-  readonly membership: Membership
-  /** The restored store. */
-  readonly state: Pick<ReplicatedStore, 'snapshot'>
-}
+import { writeRestoredFiles, type RestoredDirectory } from './restored-files.ts'
 
 /**
  * Creates an initial member's data directory with the given state. Throws a `CommandError` if it is not empty. After a
@@ -98,35 +74,11 @@ function mustBeEmpty(directory: string): void {
   const names = filesIn(directory)
   if (names.length === 0) return
 
+  const namedMax = 3
+  const listed = names.slice(0, namedMax).join(', ')
+  const more = names.length > namedMax ? ' …' : ''
   throw new CommandError(
-    `--data-dir ${directory} has data (${names.slice(0, 3).join(', ')}${names.length > 3 ? ' …' : ''}): ` +
+    `--data-dir ${directory} has data (${listed}${more}): ` +
       'a restore needs an empty directory. Choose another one, or move this one away',
   )
-}
-
-/**
- * Writes the files that a member needs to start: its identity, a snapshot of the state, and a journal (the log on disk)
- * that begins after the snapshot. Calls `done` when it has finished.
- */
-export function writeRestoredFiles(
-  { engine, cluster, self, membership, state }: RestoredDirectory,
-  disk: Disk,
-  done: (error: DiskError | undefined) => void,
-): void {
-  const { codec, restored: journalBeginningOf } = engines[engine]
-  // Each consensus engine defines how a restored member's journal begins. Only some need the state's digest for that,
-  // so it is computed on demand.
-  const beginning = journalBeginningOf(restoredSnapshot(membership), () => digestOf(state))
-  const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
-  const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
-  writeRestored({ ...beginning, ...journal, disk, checksum: nativeChecksum, identity, state: state.snapshot() }, done)
-}
-
-/** The digest of the state's snapshot. */
-export function digestOf(state: RestoredDirectory['state']): Digest {
-  const digest = new StateDigest({ digest: nativeDigest })
-  const source = state.snapshot()
-  for (let piece = source.next(); piece !== undefined; piece = source.next()) digest.add(piece)
-  source.close()
-  return digest.finish()
 }

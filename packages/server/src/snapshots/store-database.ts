@@ -13,6 +13,7 @@ import {
   revisionKey,
   storageVersionRow,
 } from './etcd-rows.ts'
+import { PlaceRuns } from './place-runs.ts'
 import { StoredChange } from './stored-change.ts'
 
 /** One call of `prepare` scans at most this many changes, or as many leases. */
@@ -135,42 +136,13 @@ export class StoreDatabase implements SnapshotSource {
   /** The rows of the bucket `meta`, sorted by key as the writer needs them. */
   private *metaRows(): Generator<Row> {
     const isCompacted = this.compacted !== 0
-    const row = (name: string): Row => ({ key: Buffer.from(name), value: revisionKey(this.compacted, 0) })
+    const row = (name: string): Row => ({
+      key: Buffer.from(name),
+      value: revisionKey(this.compacted, /* position */ 0),
+    })
     if (isCompacted) yield* [row(compactionRows.finished), row(compactionRows.scheduled)]
     yield storageVersionRow
     // This row tells a reader that the file has the deletions of the compacted revision.
     if (isCompacted && this.hasCompactedRevision) yield row(deletionsKeptRows.synod)
-  }
-}
-
-/**
- * A set of places, added in ascending order, and kept outside V8's heap. Most places are consecutive, so it stores runs
- * of them: the places 3, 4, 5 and 9 are stored as the bounds 3, 6, 9, 10.
- */
-class PlaceRuns {
-  /** The start and the exclusive end of each run. */
-  private bounds = new Float64Array(64)
-  /** The number of used slots in `bounds`. */
-  private length = 0
-
-  add(place: number): void {
-    const extendsLastRun = this.length > 0 && this.bounds[this.length - 1] === place
-    if (!extendsLastRun) this.beginRun(place)
-    this.bounds[this.length - 1] = place + 1
-  }
-
-  /** Appends a run that starts at `place`. The caller sets its end. */
-  private beginRun(place: number): void {
-    if (this.length === this.bounds.length) {
-      const larger = new Float64Array(2 * this.length)
-      larger.set(this.bounds)
-      this.bounds = larger
-    }
-    this.bounds[this.length] = place
-    this.length += 2
-  }
-
-  *runs(): Generator<{ readonly start: number; readonly end: number }, void> {
-    for (let at = 0; at < this.length; at += 2) yield { start: this.bounds[at] ?? 0, end: this.bounds[at + 1] ?? 0 }
   }
 }

@@ -1,7 +1,7 @@
 import { assert } from 'synod/internal/core'
 import type { Store } from 'synod/internal/store'
 import type { SizedRow } from './bbolt-pages.ts'
-import { letterT, revisionBytes, writeRevision } from './etcd-rows.ts'
+import { tombstoneMark, revisionBytes, writeRevision } from './etcd-rows.ts'
 
 /** The tag, which is the first byte, of each field of the protobuf message mvccpb.KeyValue. */
 const tags = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const
@@ -57,7 +57,7 @@ export class StoredChange implements SizedRow {
     // A revision may have several changes, which are numbered from 0.
     const numberInRevision = this.page.position(this.place)
     writeRevision(out, at, this.modRevision, numberInRevision)
-    if (this.version === 0) out[at + revisionBytes] = letterT
+    if (this.version === 0) out[at + revisionBytes] = tombstoneMark
   }
 
   writeValue(out: Buffer, from: number): void {

@@ -17,7 +17,7 @@ import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate
  * `done`. In the flags below, `fallback` is the default value, and `environment: false` means that the flag cannot be
  * set through an environment variable.
  */
-export function addLab(program: Command, done: Done): void {
+export function addStudyCommands(program: Command, done: Done): void {
   addSimulate(program, done)
   addPlay(program, done)
   addExplore(program, done)

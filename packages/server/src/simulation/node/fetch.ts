@@ -72,7 +72,9 @@ export function redirectFetch(): void {
 function dial(process: Process, { protocol, hostname, port }: Target, done: Connected): void {
   if (protocol === 'https:') refuseTls(process)
 
-  const socket = connectIn(process, { host: hostname, port: port || 80 }).setKeepAlive(true, keepAliveMs)
+  // The port is an empty string if the URL names none.
+  const socket = connectIn(process, { host: hostname, port: port || 80 })
+  socket.setKeepAlive(true, keepAliveMs)
   const timer = setTimeoutIn(process, () => socket.destroy(timeoutError('Connect')), connectTimeoutMs).unref()
 
   let isSettled = false

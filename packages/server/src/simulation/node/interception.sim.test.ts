@@ -22,36 +22,49 @@ test('Temporal, Intl and performance read the simulated clocks', async () => {
     await sleep(60_000)
 
     expect(Now.instant().epochMilliseconds).toBe(Date.now())
+    // Tokyo is nine hours ahead of UTC.
     expect(String(Now.plainDateTimeISO('Asia/Tokyo'))).toBe('2030-01-01T09:01:00')
-    expect([years.format(), years.formatToParts()[0]?.value, years.format(0)]).toEqual(['2030', '2030', '1970'])
+
+    // Only a missing time is filled in from the simulated clock. A time that the caller gives is kept.
+    expect(years.format()).toBe('2030')
+    expect(years.formatToParts()[0]?.value).toBe('2030')
+    expect(years.format(0)).toBe('1970')
+
     expect(performance.timeOrigin + performance.now()).toBe(Date.now())
     expect(performance.measure('wait', 'start').duration).toBe(60_000)
     expect(performance.measure('part', { start: 'start', duration: 5 }).duration).toBe(5)
-    expect(new Date().constructor).toBe(Date)
   })
 })
 
+test("a date's constructor is still the global Date, which the simulation has replaced", async () => {
+  await simulateCluster(alone, async () => expect(new Date().constructor).toBe(Date))
+})
+
 test('functions that a module has saved follow the seed', async () => {
-  const valuesOf = async (seed: number): Promise<string[]> => {
-    let values: unknown[] = []
+  const valuesOf = async (seed: number): Promise<Record<string, string>> => {
+    let values: Record<string, string> = {}
     await simulateCluster({ ...alone, seed }, async () => {
       await saved.delay(1e5 * saved.random())
       const filled = await promisify(crypto.randomFill)(new Uint32Array(2))
-      values = [saved.now(), saved.bytes(new Uint32Array(3), 1, 1), filled, crypto.randomUUIDv7()]
+      values = {
+        filled: String(filled),
+        time: String(saved.now()),
+        middleFilled: String(saved.bytes(new Uint32Array(3), /* offset */ 1, /* size */ 1)),
+        uuid: crypto.randomUUIDv7(),
+      }
     })
-    return values.map(String)
+    return values
   }
 
   const first = await valuesOf(1)
   const repeated = await valuesOf(1)
   const otherSeed = await valuesOf(2)
 
-  const [, partlyFilled, , uuid] = first
-  // Only the middle element was filled. A version 7 UUID begins with the time, which is 01b8… in January 2030.
-  expect(partlyFilled).toMatch(/^0,\d{4,},0$/)
-  expect(uuid).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
+  expect(first['middleFilled']).toMatch(/^0,\d{4,},0$/)
+  // A version 7 UUID begins with the time, which is 01b8… in January 2030.
+  expect(first['uuid']).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
   expect(repeated).toEqual(first)
-  expect(otherSeed.filter((value) => first.includes(value))).toEqual([])
+  for (const value of Object.values(otherSeed)) expect(Object.values(first)).not.toContain(value)
 })
 
 test('a timer is the receiver of its callback, and has the same number in every run', async () => {
@@ -77,7 +90,8 @@ test('a mock that is removed during a simulation stays removed', async () => {
 })
 
 test('redirected functions keep their names and lengths', () => {
-  expect([setTimeout.name, crypto.randomBytes.length]).toEqual(['setTimeout', 2])
+  expect(setTimeout.name).toBe('setTimeout')
+  expect(crypto.randomBytes).toHaveLength(2)
 })
 
 test('an error in a microtask fails the seed', async () => {

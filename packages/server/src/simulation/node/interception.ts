@@ -6,16 +6,18 @@ import { random } from 'synod/internal/core'
 import { running } from '../os/process.ts'
 import { recordClientCalls } from '../timeline/client-calls.ts'
 import { recordReplicateCalls } from '../timeline/replicate-calls.ts'
-import { redirectClocks, redirectDefaultTimes } from './clocks.ts'
+import { redirectClocks } from './clocks.ts'
+import { redirectDefaultTimes } from './default-times.ts'
 import { redirectIo } from './io.ts'
 import { isolateProcesses } from './isolation.ts'
-import { raiseException, raiseRejection } from './lifecycle.ts'
 import { redirectOutputDescriptors } from './output.ts'
 import { fillIn, randomBytesIn, randomFillIn, randomIntIn, randomUuidIn, timedUuidIn } from './random.ts'
-import { realIoDetector } from './real-io.ts'
+import { realIoDetector } from './real-io-detector.ts'
 import { keepReplacements, redirect, redirectMethod, replace, restoreOriginals } from './redirect.ts'
 import { redirectSideEffects } from './side-effects.ts'
-import * as simulated from './timers.ts'
+import { sleepIn, ticksIn, timeoutSignalIn, yieldIn } from './timer-promises.ts'
+import { clearTimer, setImmediateIn, setIntervalIn, setTimeoutIn } from './timers.ts'
+import { redirectUncaughtErrors } from './uncaught-errors.ts'
 
 // A simulation runs ordinary Node.js programs, so it patches the functions through which they reach the real world.
 // Each patch first asks `running` which simulated process is calling. If there is none, as in the test runner, the
@@ -87,28 +89,28 @@ function redirectFunctions(): void {
 /** In the names below, `xIn(process, …)` is what `x(…)` does in that simulated process. */
 function redirectTimers(): void {
   for (const owner of [globalThis, timers]) {
-    redirect(owner, 'setTimeout', simulated.setTimeoutIn)
-    redirect(owner, 'setInterval', simulated.setIntervalIn)
-    redirect(owner, 'setImmediate', simulated.setImmediateIn)
+    redirect(owner, 'setTimeout', setTimeoutIn)
+    redirect(owner, 'setInterval', setIntervalIn)
+    redirect(owner, 'setImmediate', setImmediateIn)
 
     // Even a simulated process may hold a real timer, so these decide by their argument and not by their caller.
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate']) {
       replace(owner, name, (original) => (timer: unknown) => {
-        const wasSimulated = simulated.clearTimer(running.getStore(), timer)
+        const wasSimulated = clearTimer(running.getStore(), timer)
         if (!wasSimulated) original(timer)
       })
     }
   }
 
-  redirect(timerPromises, 'setTimeout', simulated.sleepIn)
-  redirect(timerPromises, 'setImmediate', simulated.yieldIn)
-  redirect(timerPromises, 'setInterval', simulated.ticksIn)
-  redirect(timerPromises.scheduler, 'yield', simulated.yieldIn)
+  redirect(timerPromises, 'setTimeout', sleepIn)
+  redirect(timerPromises, 'setImmediate', yieldIn)
+  redirect(timerPromises, 'setInterval', ticksIn)
+  redirect(timerPromises.scheduler, 'yield', yieldIn)
   redirect(timerPromises.scheduler, 'wait', (process, ms, options) => {
     const resolvedValue = undefined
-    return simulated.sleepIn(process, ms, resolvedValue, options)
+    return sleepIn(process, ms, resolvedValue, options)
   })
-  redirect(AbortSignal, 'timeout', simulated.timeoutSignalIn)
+  redirect(AbortSignal, 'timeout', timeoutSignalIn)
 
   // If a microtask throws, Node.js 20 leaves the microtask's context before it reports the error. We could then no
   // longer tell which process it came from, and the simulation would not fail. So we catch the error ourselves.
@@ -137,23 +139,4 @@ function redirectRandomness(): void {
   const web = Object.getPrototypeOf(crypto.webcrypto) as object
   redirect(web, 'randomUUID', randomUuidIn)
   redirect(web, 'getRandomValues', fillIn)
-}
-
-/**
- * Node.js reports an uncaught error by emitting an event on the real `process`, where the test runner would get it. If
- * a simulated process has caused the error, this sends it to that process instead.
- */
-function redirectUncaughtErrors(): void {
-  replace(process, 'emit', (original) => (event: unknown, ...values: unknown[]) => {
-    const isUncaughtError = event === 'unhandledRejection' || event === 'uncaughtException'
-    const culprit = isUncaughtError ? running.getStore() : undefined
-    if (culprit === undefined) return original.call(process, event, ...values)
-
-    const [error, promise] = values
-    if (event === 'unhandledRejection') raiseRejection(culprit, error, promise)
-    else raiseException(culprit, error)
-
-    // This tells Node.js that a listener has handled the error.
-    return true
-  })
 }

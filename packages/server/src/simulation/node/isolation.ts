@@ -1,7 +1,8 @@
 import { EventLoop } from '../os/event-loop.ts'
 import { running } from '../os/process.ts'
 import type { Process } from '../os/process.ts'
-import { isolateEmitters, isolateEventTargets } from './event-isolation.ts'
+import { isolateEmitters } from './emitter-isolation.ts'
+import { isolateEventTargets } from './event-target-isolation.ts'
 import { redirectProperty, replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
 

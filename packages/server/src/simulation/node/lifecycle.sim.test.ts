@@ -1,32 +1,12 @@
 import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { noClusterNoFaults, countStarts, throwOops } from '../../../test/fixtures/simulation/process-starts.ts'
 import { simulateCluster } from '../simulate-cluster.ts'
 
-// A simulated process exits, and handles uncaught errors, as it would under a supervisor such as systemd. The scenario
-// of `simulateCluster` starts one with `world.process`, and the supervisor calls its function again after an exit.
-
-/** One seed, without a cluster and without random faults. */
-const alone = { members: 0, seed: 1, faults: [] } as const
-
-/** Runs `firstStart` in a process, and returns how often that process has started five seconds later. */
-async function countStarts(firstStart: () => unknown): Promise<number> {
-  let starts = 0
-
-  await simulateCluster(alone, async (world) => {
-    void world.process('service', async () => {
-      starts++
-      if (starts === 1) await firstStart()
-    })
-    await sleep(5000)
-  })
-
-  return starts
-}
-
-function fail(): never {
-  throw new Error('oops')
-}
+// A simulated process exits as it would under a supervisor such as systemd. The scenario of `simulateCluster` starts
+// one with `world.process`, and the supervisor calls its function again after an exit. `countStarts` runs its argument
+// at the first start of such a process, and returns how often the process has started five seconds later.
 
 describe('process.exit', () => {
   test.each<[string, () => unknown]>([
@@ -39,7 +19,7 @@ describe('process.exit', () => {
   })
 
   test('in a listener of a shared emitter affects neither the caller of emit nor the other listeners', async () => {
-    await simulateCluster(alone, async (world) => {
+    await simulateCluster(noClusterNoFaults, async (world) => {
       const shared = new EventEmitter()
       const notified: string[] = []
       await world.process('a', async () => shared.on('lost', () => process.exit(1)))
@@ -52,7 +32,7 @@ describe('process.exit', () => {
   })
 
   test('in the scenario fails the seed', async () => {
-    const simulation = simulateCluster(alone, async () => process.exit(0))
+    const simulation = simulateCluster(noClusterNoFaults, async () => process.exit(0))
 
     await expect(simulation).rejects.toThrow('process.exit(0) was called in a simulation, outside of world.process')
   })
@@ -64,7 +44,7 @@ describe('process.exitCode', () => {
     onTestFinished(() => void (process.exitCode = before))
     const codes: Record<string, unknown> = {}
 
-    await simulateCluster(alone, async (world) => {
+    await simulateCluster(noClusterNoFaults, async (world) => {
       void world.process('failing', async () => {
         process.exitCode = 3
         await sleep(20)
@@ -82,73 +62,16 @@ describe('process.exitCode', () => {
   })
 
   test('is the default code of process.exit', async () => {
-    const simulation = simulateCluster(alone, async (world) => {
+    const simulation = simulateCluster(noClusterNoFaults, async (world) => {
       void world.process('service', async () => {
         process.exitCode = 3
         process.exit()
       })
       await sleep(100)
       // Only a failure's report shows the timeline, which has the exit code.
-      fail()
+      throwOops()
     })
 
     await expect(simulation).rejects.toThrow(/service +exited with code 3/)
-  })
-})
-
-describe('a handler of uncaught errors', () => {
-  const rejectLater = (): unknown => void sleep(10).then(fail)
-
-  test.each<[string, string, () => unknown]>([
-    ['unhandledRejection', 'a rejection', rejectLater],
-    ['uncaughtException', 'a rejection', rejectLater],
-    ['uncaughtException', 'an error in a timer', () => setTimeout(fail, 10)],
-    ['uncaughtException', 'an error in a tick', () => process.nextTick(fail)],
-    ['uncaughtException', 'an error in a microtask', () => queueMicrotask(fail)],
-  ])('for %s receives %s, and the process continues', async (event, _, causeError) => {
-    const received: string[] = []
-
-    const starts = await countStarts(() => {
-      process.on(event, (error: Error) => received.push(error.message))
-      causeError()
-    })
-
-    expect(received).toEqual(['oops'])
-    expect(starts).toBe(1)
-  })
-
-  test('that exits is called only once, and the process restarts', async () => {
-    let calls = 0
-
-    const starts = await countStarts(() => {
-      process.on('unhandledRejection', () => {
-        calls++
-        process.exit(1)
-      })
-      void Promise.reject(new Error('first'))
-      void Promise.reject(new Error('second'))
-    })
-
-    expect(calls).toBe(1)
-    expect(starts).toBe(2)
-  })
-
-  test('that throws fails the seed', async () => {
-    const simulation = countStarts(() => {
-      process.on('uncaughtException', () => JSON.parse('{'))
-      setTimeout(fail, 10)
-    })
-
-    await expect(simulation).rejects.toThrow(/^Seed 1 failed: .*JSON/)
-  })
-
-  test("does not hide the scenario's errors", async () => {
-    const simulation = simulateCluster(alone, async () => {
-      process.on('uncaughtException', () => undefined)
-      rejectLater()
-      await sleep(100)
-    })
-
-    await expect(simulation).rejects.toThrow('Seed 1 failed: oops')
   })
 })

@@ -1,10 +1,9 @@
-import { EventEmitter } from 'node:events'
 import os from 'node:os'
 import { machineOf } from '../os/machine.ts'
 import type { Process } from '../os/process.ts'
 import { scenarioHost } from '../os/speeds.ts'
-import { perProcess } from './per-process.ts'
-import { redirect, redirectMethod, redirectProperty } from './redirect.ts'
+import { eventsOf, redirectProcessEvents } from './process-events.ts'
+import { redirect, redirectProperty } from './redirect.ts'
 import { systemError } from './system-error.ts'
 
 // How a simulated process identifies itself, receives signals and ends.
@@ -21,16 +20,6 @@ const graceMs = 10_000
 /** How often a process that was asked to stop is checked for having nothing left to do. */
 const idlePollMs = 10
 
-/**
- * Listeners for these events of the global `process` go to an emitter that belongs to the calling simulated process.
- *
- * `exit` is among them, but the simulation never emits it. A library such as pino adds a single `exit` listener for all
- * its instances, so the exit of one simulated process would close the loggers of the others too.
- */
-const perProcessEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
-
-/** Returns a simulated process's own emitter for those events. */
-const eventsOf = perProcess(() => new EventEmitter())
 /** The processes whose grace period has begun. */
 const terminated = new WeakSet<Process>()
 
@@ -49,22 +38,6 @@ function redirectIdentity(): void {
     eth0: [networkInterface(host.address, { internal: false })],
   }))
   redirectProperty(globalThis.process, 'pid', (caller) => machineOf(caller).pid)
-}
-
-function redirectProcessEvents(): void {
-  const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
-  const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
-  for (const name of [...adders, ...others, 'emit'] as const) {
-    redirectMethod(globalThis.process, name, ({ process: caller, self, original }, ...values: unknown[]) => {
-      const event = String(values[0])
-      if (!perProcessEvents.test(event)) return original(...values)
-
-      const events = eventsOf(caller)
-      const result: unknown = Reflect.apply(events[name], events, values)
-      // Methods such as `on` return their emitter for chaining, and the caller expects that to be the global `process`.
-      return result === events ? self : result
-    })
-  }
 }
 
 function networkInterface(address: string, { internal }: { internal: boolean }): os.NetworkInterfaceInfo {
@@ -99,9 +72,12 @@ export function terminate(process: Process): void {
 function sendSignal(process: Process, signal: string): void {
   // A program often handles SIGTERM by closing its timers and sockets, and relies on Node.js to exit when none is left.
   // We imitate that by polling.
-  const exitIfIdle = (): void => (process.hasOpenHandles ? process.post(exitIfIdle, idlePollMs) : exit(process))
+  const exitIfIdle = (): void => {
+    if (process.hasOpenHandles) process.post(exitIfIdle, idlePollMs)
+    else exit(process)
+  }
   const asksToStop = signal === 'SIGTERM' || signal === 'SIGINT'
-  machineOf(process).isStopping ||= asksToStop
+  if (asksToStop) machineOf(process).isStopping = true
 
   process.post(() => {
     if (signal === 'SIGKILL' || eventsOf(process).listenerCount(signal) === 0) {
@@ -147,45 +123,6 @@ function exitIn(process: Process, code?: number): never {
   const error = new Error(`${call}, outside of world.process: return or throw instead`)
   process.fail(error)
   throw error
-}
-
-/**
- * Passes an unhandled rejection to the process's handler. As in Node.js, it is an uncaught exception if there is none.
- */
-export function raiseRejection(process: Process, reason: unknown, promise: unknown): void {
-  if (!hasHandler(process, 'unhandledRejection')) {
-    raiseException(process, reason, 'unhandledRejection')
-    return
-  }
-
-  try {
-    eventsOf(process).emit('unhandledRejection', reason, promise)
-  } catch (handlerError) {
-    raiseException(process, handlerError)
-  }
-}
-
-/**
- * Passes an uncaught exception to the process's handler. The simulation fails if there is no handler, or if it throws.
- */
-export function raiseException(process: Process, error: unknown, origin = 'uncaughtException'): void {
-  if (!hasHandler(process, 'uncaughtException')) {
-    process.fail(error)
-    return
-  }
-
-  try {
-    eventsOf(process).emit('uncaughtException', error, origin)
-  } catch (handlerError) {
-    process.fail(handlerError)
-  }
-}
-
-/**
- * Only user processes may handle uncaught errors. A handler in the scenario would hide the test's failed assertions.
- */
-function hasHandler(process: Process, event: string): boolean {
-  return process.isAlive && process.isUserProcess && eventsOf(process).listenerCount(event) > 0
 }
 
 function exit(process: Process, code = globalThis.process.exitCode ?? 0): void {

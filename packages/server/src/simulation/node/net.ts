@@ -17,6 +17,8 @@ const lastSynPauseMs = 64_000
 
 /** How long Linux looks for an address on its local network before it reports the host as unreachable. */
 const arpMs = 3000
+/** If a failed lookup of a host took no time, a program that retries at once would stop the clock for good. */
+const failedLookupMs = 1
 
 /**
  * Makes `node:net` open simulated sockets and listeners. The redirections affect only calls from a simulated process,
@@ -69,9 +71,8 @@ function dial(socket: Socket, host: string, port: number): void {
   // As on Linux, connecting to a wildcard address such as 0.0.0.0 reaches the caller's own machine.
   const addresses = addressesOf(process, isWildcard(host) ? 'localhost' : host)
   const [address] = addresses
-  // The failed lookup takes 1 ms. If it took no time, a program that retries at once would stop the clock for good.
   if (address === undefined) {
-    process.post(() => socket.destroy(unknownHost(host)), 1)
+    process.post(() => socket.destroy(unknownHost(host)), failedLookupMs)
     return
   }
 

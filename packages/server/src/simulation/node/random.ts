@@ -69,6 +69,6 @@ export function randomUuidIn(process: Process): string {
 /** `crypto.randomUUIDv7`: 48 bits of time, the version digit 7, and the rest of a random UUID. */
 export function timedUuidIn(process: Process): string {
   const time = Date.now().toString(16).padStart(12, '0')
-  const digitsAfterVersion = randomUuidIn(process).slice(15)
+  const digitsAfterVersion = randomUuidIn(process).slice('xxxxxxxx-xxxx-4'.length)
   return `${time.slice(0, 8)}-${time.slice(8)}-7${digitsAfterVersion}`
 }

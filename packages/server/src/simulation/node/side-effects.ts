@@ -14,13 +14,24 @@ import { redirect, redirectMethod } from './redirect.ts'
 //   it has an effect.
 
 /**
- * Matches the functions of `fs` that can change a file, with or without `Sync`. The exception is `openSync`, which is
- * handled separately, because its flags tell whether it writes.
+ * The functions of `fs` that can change a file. Each stands for its variant with `Sync` too. `open` is not listed,
+ * because its two variants are treated differently.
  *
  * Functions that only read are left alone. `import()` uses them, and would cache the failure if we refused one.
  */
-const fileChanges =
-  /^(open$|(writeFile|appendFile|writev?|f?truncate|copyFile|cp|rename|rm|rmdir|(un|sym)?link|mkdir|mkdtemp(Disposable)?|[fl]?(chmod|chown|utimes))(Sync)?$)/
+const fileChanges: ReadonlySet<string> = new Set(
+  [
+    ['writeFile', 'appendFile', 'write', 'writev', 'truncate', 'ftruncate'],
+    ['copyFile', 'cp', 'rename', 'rm', 'link', 'unlink', 'symlink'],
+    ['mkdir', 'rmdir', 'mkdtemp', 'mkdtempDisposable'],
+    ['chmod', 'fchmod', 'lchmod', 'chown', 'fchown', 'lchown', 'utimes', 'futimes', 'lutimes'],
+  ].flat(),
+)
+
+/** `open` always counts as a change. `openSync` is handled separately, because its flags tell whether it writes. */
+function changesFiles(name: string): boolean {
+  return name === 'open' || fileChanges.has(name.replace(/Sync$/, ''))
+}
 
 const remedy = 'Files are not simulated: keep the data in a fake that the scenario creates, such as a Map'
 
@@ -31,9 +42,7 @@ export function redirectSideEffects(): void {
 
   for (const owner of [fs, fs.promises]) {
     // Some names, such as `lchmod`, are listed on every platform, but undefined on most.
-    const changes = Object.keys(owner).filter(
-      (name) => fileChanges.test(name) && Reflect.get(owner, name) !== undefined,
-    )
+    const changes = Object.keys(owner).filter((name) => changesFiles(name) && Reflect.get(owner, name) !== undefined)
     for (const name of changes) {
       if (name.endsWith('Sync')) recordCalls(owner, name, `fs.${name}()`)
       else redirect(owner, name, (process) => refuseRealIo(process, `fs.${name}()`, remedy))

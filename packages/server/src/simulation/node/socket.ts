@@ -215,8 +215,11 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.idleTimer?.refresh()
 
     const isEmptyWrite = segment !== 'fin' && segment.length === 0
-    // The buffer is copied, because the program may reuse it before it arrives.
-    if (this.isOpen && !isEmptyWrite) connection.out.send(segment === 'fin' ? segment : Buffer.from(segment))
+    if (this.isOpen && !isEmptyWrite) {
+      // A buffer is copied, because the program may reuse it before it arrives.
+      const copy = segment === 'fin' ? segment : Buffer.from(segment)
+      connection.out.send(copy)
+    }
     this.deadConnection?.checkUnacknowledged()
 
     if (this.hasRoomToWrite) done()
@@ -225,8 +228,10 @@ export class Socket extends ReferencedDuplex implements Handle {
 
   /** Whether the writer may go on: what the peer has not read yet fits into the buffers and onto the link. */
   private get hasRoomToWrite(): boolean {
+    // Before the handshake, there is neither a peer that has read anything, nor a link.
     const unreadBytes = this.bytesWritten - (this.connection?.peer.bytesRead ?? 0)
-    return unreadBytes <= windowBytes + (this.connection?.out.capacity ?? 0)
+    const linkBytes = this.connection?.out.capacity ?? 0
+    return unreadBytes <= windowBytes + linkBytes
   }
 
   /** Continues the blocked write, if there is one and it has room now. */
@@ -367,6 +372,7 @@ export class Socket extends ReferencedDuplex implements Handle {
 
   resetAndDestroy(): this {
     if (this.isOpen) this.connection?.out.send('rst')
+    // This keeps `abandon` from sending a FIN or a second reset.
     this.isGone = true
     return this.destroy()
   }

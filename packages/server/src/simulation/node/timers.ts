@@ -9,7 +9,7 @@ import { ReferencedObject } from './referenced.ts'
 // clock of its machine (`process.host`), which a fault can make run faster or slower than world time.
 
 /** An immediate takes this long. If it took no time, a program that polls with immediates would stop the clock. */
-const immediateMs = 0.01
+export const immediateMs = 0.01
 
 /** The last timer ID that each simulation has given out. */
 const lastIds = new WeakMap<EventLoop, number>()
@@ -123,7 +123,7 @@ function withArguments(callback: Callback, values: unknown[]): () => void {
 }
 
 /** Like Node.js, uses 1 ms for any delay that is out of range. */
-function delayOf(given: unknown): number {
+export function delayOf(given: unknown): number {
   const delay = Number(given)
   return delay >= 1 && delay < 2 ** 31 ? delay : 1
 }
@@ -155,65 +155,4 @@ export function clearTimer(process: Process | undefined, timer: unknown): boolea
 
   found.close()
   return true
-}
-
-interface WaitOptions {
-  readonly signal?: AbortSignal | undefined
-  readonly ref?: boolean | undefined
-}
-
-/** Resolves with the value after the delay, or rejects as Node.js does if the signal is aborted. */
-async function wait<Value>(process: Process, delay: number, value: Value, options: WaitOptions = {}): Promise<Value> {
-  const { signal, ref = true } = options
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      timer.close()
-      const error = new Error('The operation was aborted', { cause: signal?.reason })
-      reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }))
-    }
-
-    const fire = (): void => {
-      signal?.removeEventListener('abort', abort)
-      resolve(value)
-    }
-
-    const timer = new Timer(process, fire, delay)
-    if (!ref) timer.unref()
-
-    if (signal?.aborted === true) abort()
-    else signal?.addEventListener('abort', abort, { once: true })
-  })
-}
-
-/** `setTimeout` of `node:timers/promises`. */
-export function sleepIn(process: Process, delay?: number, value?: unknown, options?: WaitOptions): Promise<unknown> {
-  return wait(process, delayOf(delay), value, options)
-}
-
-/** `setImmediate` of `node:timers/promises`. */
-export function yieldIn(process: Process, value?: unknown, options?: WaitOptions): Promise<unknown> {
-  return wait(process, immediateMs, value, options)
-}
-
-/** `setInterval` of `node:timers/promises`. A consumer that has fallen behind gets the missed ticks at once. */
-export async function* ticksIn(
-  process: Process,
-  delay?: number,
-  value?: unknown,
-  options?: WaitOptions,
-): AsyncGenerator {
-  const { clock } = process.host
-  for (let due = clock.now() + delayOf(delay); ; due += delayOf(delay)) {
-    const remaining = Math.max(0, due - clock.now())
-    yield await wait(process, remaining, value, options)
-  }
-}
-
-/** `AbortSignal.timeout`. */
-export function timeoutSignalIn(process: Process, delay: number): AbortSignal {
-  const controller = new AbortController()
-  const abort = (): void =>
-    controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'))
-  setTimeoutIn(process, abort, delay).unref()
-  return controller.signal
 }

@@ -12,14 +12,15 @@ interface Codec {
  * Each native class serves several kinds of stream, and this lists one kind for each class. `Gunzip` stands for
  * `zlib.createGunzip`. Node.js 20 lacks the two for Zstandard.
  */
-const factories = ['Gunzip', 'BrotliCompress', 'BrotliDecompress', 'ZstdCompress', 'ZstdDecompress']
+const streamKinds = ['Gunzip', 'BrotliCompress', 'BrotliDecompress', 'ZstdCompress', 'ZstdDecompress']
 
 /** Node.js does not export the native classes, so this creates a stream of each kind to find their prototypes. */
 function codecPrototypes(): Codec[] {
-  return factories.flatMap((name) => {
-    const stream = (Reflect.get(zlib, `create${name}`) as (() => zlib.Gzip) | undefined)?.()
-    if (stream === undefined) return []
+  return streamKinds.flatMap((kind) => {
+    const create = Reflect.get(zlib, `create${kind}`) as (() => zlib.Gzip) | undefined
+    if (create === undefined) return []
 
+    const stream = create()
     const prototype = Object.getPrototypeOf(Reflect.get(stream, '_handle')) as Codec
     stream.destroy()
     return [prototype]

@@ -95,7 +95,8 @@ export class Machine implements Host {
     this.name = name
     // The number makes up the last two bytes of the address.
     this.address = `10.0.${number >> 8}.${number & 255}`
-    this.clock = new VirtualClock(site.loop.schedule, 0, () => undefined)
+    // Timers here are events in the schedule, so the clock's own alarm is never set, and needs no callback.
+    this.clock = new VirtualClock(site.loop.schedule, /* skew */ 0, () => undefined)
     this.storage = new Storage(site.draws.for(`disk of ${name}`), site.speeds.ofDisk(name))
     this.program = program
     this.process = this.start()

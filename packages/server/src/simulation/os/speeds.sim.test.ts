@@ -13,10 +13,11 @@ const calm = { seeds: 1, faults: [] } as const
 
 /**
  * Sends each size on a connection of its own, in writes of 100 KB. Returns when the first and last bytes of each
- * arrived, rounded down to 10 ms.
+ * arrived, rounded down to 10 ms. Fails unless every byte arrives.
  */
 async function arrivals(speeds: SpeedOptions, sizes: readonly number[]): Promise<{ first: number; last: number }[]> {
   const flows = sizes.map((size, i) => ({ size, port: 7000 + i, received: 0, first: Infinity, last: 0 }))
+  const writeBytes = 100_000
   let began = 0
 
   await simulateCluster({ ...calm, members: 0, ...speeds }, async (world) => {
@@ -36,7 +37,7 @@ async function arrivals(speeds: SpeedOptions, sizes: readonly number[]): Promise
       await Promise.all(sources.map(async ({ socket }) => once(socket, 'connect')))
       began = performance.now()
       for (const { size, socket } of sources)
-        for (let left = size; left > 0; left -= 100_000) socket.write(Buffer.alloc(Math.min(left, 100_000)))
+        for (let left = size; left > 0; left -= writeBytes) socket.write(Buffer.alloc(Math.min(left, writeBytes)))
     })
 
     await sleep(10_000)
@@ -57,7 +58,8 @@ test('a large write arrives gradually, and a small one on another connection ove
 })
 
 test('connections share the bandwidth equally', async () => {
-  // At 80 Mbit/s, the first two megabytes take 200 ms, and the larger flow then has the link to itself.
+  // At 80 Mbit/s, one megabyte of each flow takes 200 ms in all. The larger flow then has the link to itself, and needs
+  // another 200 ms for its other two megabytes.
   const times = await arrivals({ latency: 0, bandwidth: 80 }, [3_000_000, 1_000_000])
 
   expect(times).toMatchObject([{ last: 400 }, { last: 200 }])

@@ -1,5 +1,5 @@
-import { inspect } from 'node:util'
 import type { Line } from './lines.ts'
+import { relatedToError } from './related-lines.ts'
 
 // The timeline of a failed simulation can have thousands of lines. This file chooses those that most likely explain the
 // failure, and the report folds the others away.
@@ -88,55 +88,4 @@ function around(lines: readonly Line[], line: Line): Line[] {
     ...later.filter(isOfSubject).slice(0, context.after),
     ...later.slice(0, 1),
   ]
-}
-
-/** The words in a text or in a printed value. `job-17` and `queue/1` each count as one word. */
-function wordsIn(value: unknown): Set<string> {
-  const text = typeof value === 'string' ? value : inspect(value, { depth: 4, maxArrayLength: 10_000 })
-  return new Set(text.match(/[\p{L}\d_]+(?:[-/.][\p{L}\d_]+)*/gu))
-}
-
-/** The lines that contain a word from the error, and the lines about the same keys of the store. At most 30. */
-function relatedToError(lines: readonly Line[], error: unknown): Line[] {
-  const linesByWord = wordsOfError(error).map((word) => linesWith(lines, word))
-
-  // Suppose that the error names a missing value. The line that wrote the value has its key, as the first quoted text.
-  // The line that deleted it has only the key. So we also search for the key in each word's first line.
-  const keys = linesByWord.flatMap(([first]) => /"[^"]+"/.exec(first?.text ?? '')?.[0] ?? [])
-  const linesByKey = keys.map((key) => lines.filter(({ text }) => text.includes(key)))
-
-  // A rare word says more than a frequent one. Rare words come first, and a frequent one gives only its last lines.
-  const groups = [...linesByWord, ...linesByKey].toSorted((a, b) => a.length - b.length)
-  return groups.flatMap((group) => (group.length <= 12 ? group : group.slice(-4))).slice(0, 30)
-}
-
-/** The fields of a failed assertion. Other errors have only a message, and a thrown value may have none of them. */
-type ErrorFields = Partial<Record<'message' | 'actual' | 'expected', unknown>>
-
-/** The words to search for: a few in which the two sides of an assertion differ, and then those of the message. */
-function wordsOfError(error: unknown): string[] {
-  const { message = error, actual, expected } = Object(error) as ErrorFields
-
-  const actualWords = wordsIn(actual)
-  const expectedWords = wordsIn(expected)
-  const differing = [...actualWords, ...expectedWords].filter(
-    (word) => actualWords.has(word) !== expectedWords.has(word),
-  )
-
-  // If the sides differ, use only the message's first line. The rest is a diff, which also names values that are right.
-  const messageWords = wordsIn(differing.length > 0 ? String(message).split('\n', 1).join() : message)
-  return [...differing.slice(0, 3), ...messageWords].slice(0, 50)
-}
-
-/**
- * The lines that contain a word. A distinctive name such as `job-17` counts anywhere. An ordinary word or a number
- * would often match by chance, so it counts only as a whole quoted string.
- */
-function linesWith(lines: readonly Line[], word: string): Line[] {
-  const hasLetter = /\p{L}/u.test(word)
-  const isDistinctive = hasLetter && /[-/_\d]/.test(word)
-  if (!isDistinctive) return lines.filter(({ text }) => text.includes(`"${word}"`))
-
-  const wholeWord = new RegExp(`(?<![\\w-])${word.replaceAll('.', '\\.')}(?![\\w-])`)
-  return lines.filter(({ text }) => wholeWord.test(text))
 }

@@ -68,6 +68,11 @@ function beginningLine(call: Call): Line {
   return { at, source, subject: source, text, importance: isStream ? 'incident' : 'routine' }
 }
 
+function resultText({ outcome, request }: Call): string {
+  if (outcome !== undefined) return shortened(textOf(outcome.text))
+  return request.partialResult?.() ?? 'never returned'
+}
+
 /** For example: `put("a", "1") → Unknown: … (after 5.000 s); it changed nothing`. */
 function resultLine(call: Call): Line {
   const { source, outcome, request } = call
@@ -77,8 +82,7 @@ function resultLine(call: Call): Line {
   const effect = call.effect?.()
   const effectText = effect === undefined ? '' : `; ${effect}`
 
-  const result =
-    outcome === undefined ? (request.partialResult?.() ?? 'never returned') : shortened(textOf(outcome.text))
+  const result = resultText(call)
   const duration = outcome !== undefined && isSlow(call) ? ` (after ${seconds(outcome.at - call.at)})` : ''
   const hasSucceeded = outcome?.hasFailed === false
 

@@ -1,39 +1,15 @@
 import { noBytes } from 'synod/internal/wire'
 import { nativeChecksum } from 'synod/internal/runtime'
 import { keyBytes, keyText, rangeOf } from 'synod/internal/store'
-import type { Interval, KeyValue, Store, StoreObserver } from 'synod/internal/store'
+import type { KeyValue, Store, StoreObserver } from 'synod/internal/store'
 import type { EventLoop } from '../os/event-loop.ts'
 import { leaseText, quoted, someOf } from './sketch.ts'
-import type { Call, Timeline } from './timeline.ts'
+import type { Timeline } from './timeline.ts'
+import { WriteTracker } from './write-tracker.ts'
+import type { Change, Revision } from './write-tracker.ts'
 
 /** In the timeline, this name takes the place of a process's name on lines that concern the whole cluster. */
 export const clusterSource = 'cluster'
-
-/** What a write asks for: a put, with the checksum of its value, or a deletion, whose checksum is undefined. */
-export interface Mutation {
-  /** From `start` up to, but not including, `end`. Without an `end`, the interval has no upper limit. */
-  readonly keys: Interval
-  readonly checksum: number | undefined
-}
-
-/**
- * The mutations that a write makes in one case. A transaction has two branches: its conditions hold, or they do not.
- */
-type Branch = readonly Mutation[]
-
-/** What has happened to one key. The checksum is that of the new value, or undefined if the key was deleted. */
-interface Change {
-  readonly key: string
-  readonly checksum: number | undefined
-}
-
-interface Revision {
-  /** When the first member applied it. */
-  readonly at: number
-  readonly changes: readonly Change[]
-  /** Whether we know its cause: a write whose caller got a response, or the end of a lease. */
-  isExplained: boolean
-}
 
 /** All keys at a revision, or undefined if it was compacted. Revision 0 means the newest. */
 export function keysAt(store: Store, revision: number): readonly KeyValue[] | undefined {
@@ -46,20 +22,12 @@ export function keysAt(store: Store, revision: number): readonly KeyValue[] | un
  * Watches the key-value stores of all members, and keeps every revision of one simulation. From that it can tell the
  * timeline, which is the log that a failed run prints, three things that no client knows:
  *
- * - Whether a write was applied although its caller got no response.
  * - Who holds a lock.
  * - Which keys an expired lease has deleted.
- *
- * It also _announces_ the moment at which a client's write is applied. The simulator can then inject a fault right
- * there, before the response is sent.
- *
- * Both need to know which write has created a revision, and the revision itself does not say. So the clients tell us
- * what they write (`writeBegan`), and we match writes with revisions by their keys and values. That happens twice:
- *
- * 1. As each revision is created, to announce its write (`announceOldest`).
- * 2. At the end of the run, for the writes that are still _in doubt_ because no response came (`findEffects`).
+ * - Whether a write was applied although its caller got no response. That is the job of `writes`.
  */
 export class StoreHistory {
+  readonly writes: WriteTracker
   /** The process that asked for each lease. */
   readonly leaseOwners: Map<bigint, string> = new Map()
   /** The process that acquired each lock last. */
@@ -73,16 +41,11 @@ export class StoreHistory {
   private readonly lastDeletionByLease = new Map<bigint, number>()
   /** Every member reports the end of a lease, and only the first report counts. */
   private readonly endedLeases = new Set<bigint>()
-  /** The writes whose callers have no definite outcome so far, oldest first, each with what it asks for. */
-  private readonly inDoubt = new Map<Call, readonly Branch[]>()
-  /** The writes that wait for their announcement, oldest first. After that, a write may still be in doubt. */
-  private readonly unannounced = new Set<Call>()
-  /** What each write in doubt did, as text. It is computed once, when the timeline is printed. */
-  private effects: Map<Call, string> | undefined
 
   constructor(loop: EventLoop, timeline: Timeline) {
     this.loop = loop
     this.timeline = timeline
+    this.writes = new WriteTracker(timeline, this.revisions)
   }
 
   /** Call this when a member starts. It returns the callbacks that the member's store must call from then on. */
@@ -108,7 +71,6 @@ export class StoreHistory {
       const keysAfter = new Set(after.map(({ key }) => keyText(key)))
       const written = after.filter(({ modRevision }) => modRevision === revision)
       const deleted = before.filter(({ key }) => !keysAfter.has(keyText(key)))
-      // As in a watch event, version 0 marks a deletion.
       const tombstones = Array.from(deleted, (kv) => ({ ...kv, value: noBytes, version: 0, lease: 0n }))
       this.changed(revision, [...written, ...tombstones])
     }
@@ -118,36 +80,26 @@ export class StoreHistory {
   private changed(revisionNumber: number, kvs: readonly KeyValue[]): void {
     if (this.revisions.has(revisionNumber)) return
 
-    const changes = kvs.map((kv) => {
+    const changes: Change[] = []
+    for (const kv of kvs) {
       const key = keyText(kv.key)
-      const isDeletion = kv.version === 0
-      const previousLease = this.leasedKeys.get(key)
-      if (previousLease !== undefined && isDeletion) this.lastDeletionByLease.set(previousLease, revisionNumber)
-
-      const hasLease = kv.lease !== 0n
-      if (hasLease) this.leasedKeys.set(key, kv.lease)
-      else this.leasedKeys.delete(key)
-
-      return { key, checksum: isDeletion ? undefined : nativeChecksum(kv.value) }
-    })
+      this.trackLease(key, kv, revisionNumber)
+      changes.push({ key, checksum: isDeletion(kv) ? undefined : nativeChecksum(kv.value) })
+    }
 
     const revision = { at: this.loop.now, changes, isExplained: false }
     this.revisions.set(revisionNumber, revision)
-    this.announceOldest((call) => this.mayHaveWritten(call, revision))
+    this.writes.revisionCreated(revision)
   }
 
-  /** Announces the oldest matching write in flight as applied. On the way, it forgets writes that are over. */
-  private announceOldest(matches: (call: Call) => boolean): void {
-    for (const call of this.unannounced) {
-      const isOver = call.outcome !== undefined || !call.process.isAlive
-      if (isOver) {
-        this.unannounced.delete(call)
-      } else if (matches(call)) {
-        this.unannounced.delete(call)
-        this.timeline.announce(call, 'applied')
-        return
-      }
-    }
+  /** Updates what we know of leases, for one change of a key. */
+  private trackLease(key: string, kv: KeyValue, revisionNumber: number): void {
+    const previousLease = this.leasedKeys.get(key)
+    if (previousLease !== undefined && isDeletion(kv)) this.lastDeletionByLease.set(previousLease, revisionNumber)
+
+    const hasLease = kv.lease !== 0n
+    if (hasLease) this.leasedKeys.set(key, kv.lease)
+    else this.leasedKeys.delete(key)
   }
 
   /**
@@ -184,7 +136,7 @@ export class StoreHistory {
   }
 
   /** The changes of a revision, even if the store has compacted it. */
-  changesAt(revision: number): Revision['changes'] {
+  changesAt(revision: number): readonly Change[] {
     return this.revisions.get(revision)?.changes ?? []
   }
 
@@ -204,78 +156,9 @@ export class StoreHistory {
     for (const [key, lease] of this.leasedKeys) if (key.startsWith(prefix)) return this.leaseOwners.get(lease)
     return undefined
   }
-
-  /** A client has begun a write. It is in doubt until `writeSettled` is called, which may be never. */
-  writeBegan(call: Call, branches: readonly Branch[]): void {
-    this.inDoubt.set(call, branches)
-    this.unannounced.add(call)
-    // The timeline calls this at the end of the run, if the caller got no result, to print what the write did.
-    call.effect = () => {
-      this.effects ??= this.findEffects()
-      return this.effects.get(call)
-    }
-  }
-
-  /**
-   * A member is about to respond to a write that has changed nothing, so there is no revision to match it with. We take
-   * it to be the oldest call of this method from the client's machine. `peer` is the client's `address:port`.
-   */
-  responding(method: string, peer: string): void {
-    this.announceOldest(
-      ({ process, request }) => request.method === method && peer.startsWith(`${process.host.address}:`),
-    )
-  }
-
-  /** The caller knows the outcome. `revisionNumber` is the revision that the write created, if any. */
-  writeSettled(call: Call, revisionNumber: number | undefined): void {
-    this.inDoubt.delete(call)
-    if (revisionNumber === undefined) return
-
-    const revision = this.revisions.get(revisionNumber)
-    if (revision !== undefined) revision.isExplained = true
-  }
-
-  /** Whether the write began in time to have created the revision, and one of its branches fits the changes. */
-  private mayHaveWritten(call: Call, { at, changes }: Revision): boolean {
-    return call.at <= at && this.inDoubt.get(call)?.some((branch) => fits(branch, changes)) === true
-  }
-
-  /** At the end of the run, works out what each write in doubt did, by matching it with an unexplained revision. */
-  private findEffects(): Map<Call, string> {
-    const unmatched = new Set(this.inDoubt.keys())
-    const effects = new Map([...unmatched].map((call) => [call, 'it changed nothing']))
-
-    for (const [revisionNumber, revision] of this.revisions) {
-      if (revision.isExplained) continue
-
-      const candidates = [...unmatched].filter((call) => this.mayHaveWritten(call, revision))
-      const latest = candidates.at(-1)
-      if (latest === undefined) continue
-
-      // Several writes may fit, such as a write and its retries. We cannot tell which was applied, so all get the same
-      // text. But a revision uses up only one of them, and the others may still match later revisions.
-      unmatched.delete(latest)
-      const which = candidates.length === 1 ? 'it' : 'it or an identical write'
-      for (const call of candidates)
-        effects.set(call, `${which} WAS APPLIED at revision ${revisionNumber}, at ${(revision.at / 1000).toFixed(3)} s`)
-    }
-    return effects
-  }
 }
 
-/**
- * Whether the branch would make exactly these changes. Each change needs a mutation that causes it. Each put must also
- * have caused a change, but a deletion need not have, because it may have found no key.
- */
-function fits(branch: Branch, changes: readonly Change[]): boolean {
-  const isDeletion = (mutation: Mutation): boolean => mutation.checksum === undefined
-  return (
-    changes.every((change) => branch.some((mutation) => causes(mutation, change))) &&
-    branch.every((mutation) => isDeletion(mutation) || changes.some((change) => causes(mutation, change)))
-  )
-}
-
-function causes({ keys, checksum }: Mutation, change: Change): boolean {
-  const coversKey = change.key >= keys.start && (keys.end === undefined || change.key < keys.end)
-  return coversKey && checksum === change.checksum
+/** As in a watch event, version 0 marks a deletion. */
+function isDeletion({ version }: KeyValue): boolean {
+  return version === 0
 }

@@ -1,0 +1,39 @@
+import http from 'node:http'
+import { expect, test } from 'vitest'
+import { plainServer } from '../../../../test/fixtures/simulation/plain-http.ts'
+import { noClusterNoFaults, savedFs, timelineOf } from '../../../../test/fixtures/simulation/service-reports.ts'
+import { simulateCluster } from '../../simulate-cluster.ts'
+
+// The simulation follows each HTTP request, to aim faults at it and to show it in the timeline. `timelineOf` runs a
+// scenario, and returns the report that lists its requests and output.
+
+// The fault `lost-response` resets a connection just before it delivers the response to a write, such as a POST.
+test('a lost response hits the write, and not a request that is answered sooner', async () => {
+  await simulateCluster(noClusterNoFaults, async (world) => {
+    await world.process('api', async () =>
+      http
+        .createServer(({ method }, response) => setTimeout(() => response.end(), method === 'POST' ? 2000 : 0))
+        .listen(80),
+    )
+
+    await world.process('caller', async () => {
+      world.inject('lost-response', 'caller')
+      const [write, read] = await Promise.allSettled([fetch('http://api', { method: 'POST' }), fetch('http://api')])
+
+      expect(write.status).toBe('rejected')
+      expect(read.status).toBe('fulfilled')
+    })
+  })
+})
+
+test('the timeline shows the status of an unfinished response, and output through a saved function', async () => {
+  const stdout = 1
+  const timeline = await timelineOf(async (world) => {
+    await world.process('web', async () => plainServer().listen(80, () => savedFs.writeSync(stdout, 'ready')))
+    // This path sends the headers, and never finishes the body.
+    await fetch('http://web/stall')
+  })
+
+  expect(timeline).toMatch(/web +ready/)
+  expect(timeline).toContain('GET http://web/stall → 200, with the body still in progress')
+})

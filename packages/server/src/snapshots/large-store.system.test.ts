@@ -1,0 +1,85 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test, vi } from 'vitest'
+import { putOf, Store } from 'synod/internal/store'
+import { run, temporaryFolder } from '../../test/fixtures/processes.ts'
+import {
+  bytes,
+  changeRow,
+  etcdFile,
+  hashOf,
+  restoreFrom,
+  snapshotFileOf,
+} from '../../test/fixtures/snapshots/snapshot-files.ts'
+import { headOffsets, pageKinds } from './bbolt-format.ts'
+import { pageBytes } from './bbolt-pages.ts'
+import { revisionKey } from './etcd-rows.ts'
+import { StoreDatabase } from './store-database.ts'
+
+// A large store is saved in short steps, so that the member can go on serving, and is saved and restored with little
+// memory. `etcdFile` builds a bbolt database from the rows of its buckets, and `changeRow` is etcd's row for one put.
+
+describe('a large store', () => {
+  test('is saved in steps, however many of its changes are obsolete', async () => {
+    const store = new Store()
+    for (let i = 0; i < 50_000; i++) store.apply(putOf(bytes('key'), bytes('value')))
+    // An open reader keeps the obsolete changes from being reclaimed, as another snapshot would.
+    const reader = store.log.read(/* through */ store.revision)
+    store.apply({ type: 'compact', revision: store.revision, physical: false })
+
+    // Count how many changes each step examines. The callback of `snapshotFileOf` runs before each step.
+    const pages: { obsolete: () => boolean } = Object.getPrototypeOf(reader.page)
+    const obsoleteChecks = vi.spyOn(pages, 'obsolete')
+    let mostPerStep = 0
+    const file = snapshotFileOf(store, () => {
+      mostPerStep = Math.max(mostPerStep, obsoleteChecks.mock.calls.length)
+      obsoleteChecks.mockClear()
+    })
+    obsoleteChecks.mockRestore()
+
+    expect(mostPerStep).toBeGreaterThan(0)
+    expect(mostPerStep).toBeLessThan(20_000)
+    expect(hashOf((await restoreFrom(file)).machine.store)).toBe(hashOf(store))
+  })
+
+  test('is saved in steps, however many leases it has', () => {
+    const store = new Store()
+    for (let id = 1n; id <= 20_000n; id++) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
+    const reader = store.leases.read()
+    vi.spyOn(store.leases, 'read').mockReturnValue(reader)
+
+    const database = new StoreDatabase(store)
+    database.prepare()
+
+    // One step has not read all leases.
+    expect(reader.next()).toBeDefined()
+    database.close()
+  })
+
+  test('interleaves branch pages with leaves, so that they are not held in memory until the end', () => {
+    // Each row needs a leaf page of its own.
+    const rows = Array.from({ length: 300 }, (_, i) => ({ key: revisionKey(i, 0), value: new Uint8Array(3000) }))
+
+    const file = Buffer.from(etcdFile({ key: rows }))
+    const pageCount = file.length / pageBytes
+    const kinds = Array.from({ length: pageCount }, (_, page) => file.readUInt16LE(page * pageBytes + headOffsets.kind))
+
+    // The first branch page comes within the first half of the 300 leaves.
+    expect(kinds.indexOf(pageKinds.branch)).toBeLessThan(150)
+  })
+
+  test('is restored with a heap that is too small for one object per key', async () => {
+    const count = 400_000
+    const kv = { createRevision: 2, modRevision: 2, version: 1, value: bytes('v'), lease: 9n }
+    // All are compacted, and have an expired lease.
+    const keys = Array.from({ length: count }, (_, i) => changeRow({ ...kv, key: bytes(`${i}`.padStart(60)) }, i))
+    using folder = temporaryFolder()
+    const path = join(folder.path, 'snapshot.db')
+    writeFileSync(path, etcdFile({ key: keys, meta: [{ key: bytes('finishedCompactRev'), value: revisionKey(2, 0) }] }))
+
+    const args = ['snapshot', 'restore', path, '--skip-hash-check', '--data-dir', join(folder.path, 'data')]
+    const { stdout, stderr } = await run(args, { env: { NODE_OPTIONS: '--max-old-space-size=32' } })
+
+    expect(stdout + stderr).toContain(`Restored ${count} keys`)
+  })
+})
