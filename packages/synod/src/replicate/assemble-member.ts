@@ -8,19 +8,18 @@
  * @module
  */
 import { engines, memberPartsOf } from '../assembly/index.ts'
-import { isByzantineEngine, Writer, type Halt, type Term } from '../core/index.ts'
-import { hashOf, notesIn, ReplicatedMachine, writeOperation, type MachineContext } from '../machine/index.ts'
-import { Member, type MemberHooks } from '../member/index.ts'
+import { isByzantineEngine } from '../core/index.ts'
+import { hashOf, notesIn, ReplicatedMachine } from '../machine/index.ts'
+import { Member } from '../member/index.ts'
 import { OutcomeGuard } from './agreement/outcome-guard.ts'
 import { Quarantine } from './agreement/quarantine.ts'
 import { watchingInputs, withInputs, withStandIns } from './ambient/command-scope.ts'
 import { ByzantineFilter } from './byzantine-filter.ts'
 import { operationBytesFor } from './calls/command-size.ts'
-import { lineageOf } from './lineage.ts'
 import type { MachineMember } from './local-member.ts'
+import { hooksOf, type InnerParts, type OuterParts } from './member-hooks.ts'
 import type { ReplicaParts } from './replica-parts.ts'
 import type { Signals } from './signals.ts'
-import type { ReplicaState } from './states.ts'
 
 /**
  * The member rejects an operation if this many are in flight. That should not happen to commands, or to the records of
@@ -28,30 +27,14 @@ import type { ReplicaState } from './states.ts'
  */
 const operationsMax = 12_000
 
-export interface AssembledMember {
-  /** Remembers across restarts that the state is wrong, or may be. */
-  readonly quarantine: Quarantine
-  /** Checks that a command is applied or rejected alike on every member, and again when a restart replays it. */
-  readonly guard: OutcomeGuard
-  readonly machine: ReplicatedMachine
+export interface AssembledMember extends InnerParts {
   readonly member: MachineMember
 }
-
-/** What the member needs of the replica around it. */
-interface Outer {
-  readonly signals: Signals
-  readonly state: ReplicaState
-  /** Whether this member has calls in flight that it has forwarded to the leader to run. They bypass its own queue. */
-  readonly hasForwardedCalls: () => boolean
-}
-
-/** The parts that run inside the member. */
-type Inner = Omit<AssembledMember, 'member'>
 
 /**
  * Builds the member without opening it. It does open the machine's storage, and throws if the initial state is invalid.
  */
-export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMember {
+export function assembleMember(parts: ReplicaParts, outer: OuterParts): AssembledMember {
   const { signals } = outer
   const { settings, ports, code } = parts
   const engine = engines[parts.engine]
@@ -101,7 +84,7 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
 function createMachine(
   parts: ReplicaParts,
   signals: Signals,
-  { quarantine, guard }: Omit<Inner, 'machine'>,
+  { quarantine, guard }: Omit<InnerParts, 'machine'>,
   filter: ByzantineFilter | undefined,
 ): ReplicatedMachine {
   const { code, directory, ports, host, log, limits, loadsInSteps, verifyBatch } = parts
@@ -140,80 +123,5 @@ function createMachine(
       thrown: (error) => log.debug('`apply` threw an error', { error }),
       reachedKind: (kind) => parts.markKind?.(kind),
     },
-  })
-}
-
-const nothing = (): void => undefined
-/**
- * The member reports an operation's outcome to its context. This context is for the `inputs` operation, for which
- * nobody waits, so it ignores all reports.
- */
-const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
-
-/** Returns the member's callbacks. Most of them only emit a signal. */
-function hooksOf(
-  { host, settings, isRestored = false }: ReplicaParts,
-  { signals, state, hasForwardedCalls }: Outer,
-  inner: Inner,
-  term: () => Term,
-): MemberHooks<MachineContext> {
-  const out = new Writer(128)
-
-  return {
-    prepare: (done) => loadEarlierFindings(inner, done),
-    opened: () => signals.opened.emit(),
-    decided: (index, command) => signals.decided.emit({ index, command }),
-    received: (from, bytes) => signals.received.emit({ from, bytes }),
-    hasRequests: hasForwardedCalls,
-    proposing: () => signals.proposing.emit(),
-    flushed: () => signals.ticked.emit(),
-    // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
-    isDiverged: () => state.isDoubted,
-    defersSaving: () => !state.allows.saving,
-    lastCommandIndex: () => inner.machine.lastCommandIndex,
-    callerOf: (context) => context.caller,
-    // The member begins each log entry with the operation that `preface` returns. This `inputs` operation gives the
-    // entry's commands their time and random seed. After a restore from a backup, it also carries a _lineage_, which
-    // names the cluster's new history.
-    preface: () => {
-      const { rules } = inner.machine.state
-      const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
-
-      out.reset()
-      writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
-      // `control` is the writer's buffer.
-      return { operation: out.control.subarray(0, out.length), context: inputsContext }
-    },
-  }
-}
-
-/**
- * Before the member opens its journal, reads what it had found out before this start: whether its state may be wrong
- * (the quarantine), and which outcomes its commands had (the guard).
- *
- * Calls `done` with a `Halt` if the member must not start. Otherwise `isSetAside` says whether the state is missing on
- * purpose: a repair has moved a wrong state away, and the member must fetch a new one from its peers.
- */
-function loadEarlierFindings(
-  { quarantine, guard, machine }: Inner,
-  done: (outcome: { readonly isSetAside: boolean } | Halt) => void,
-): void {
-  quarantine.load((result) => {
-    // The result is either a `Halt`, or the names of all files in the member's directory.
-    const isHalt = 'code' in result
-    if (isHalt) return done(result)
-    const fileNames = result
-
-    // A storage with its own files, such as SQLite, reports its state in `stored`. Any other state is in snapshot
-    // files.
-    const hasState = (machine.stored?.index ?? 0) > 0 || fileNames.some((name) => /^snapshot-\d/.test(name))
-
-    guard.load((failure) => {
-      if (failure !== undefined) return done(failure)
-
-      // A storage with its own files has loaded its state already. Tell the guard how many commands that includes.
-      if (machine.stored !== undefined) guard.snapshotAt(machine.state.commands)
-      done({ isSetAside: quarantine.doubt === 'repairing' && !hasState })
-    })
   })
 }

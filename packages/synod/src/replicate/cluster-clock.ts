@@ -96,7 +96,7 @@ export class ClusterClock {
         return false
       }
       // There are no peers, or they run a release that does not respond. Trust this member's clock for a short while.
-      this.adopt(ownOffset, ownOffset, 'guess')
+      this.adopt({ ownOffset, chosenOffset: ownOffset, confidence: 'guess' })
     }
 
     this.reading = Math.max(0, wall + this.lastResult.correction)
@@ -118,6 +118,7 @@ export class ClusterClock {
 
   private async beginCheck(ownOffset: Offset): Promise<void> {
     const { host, member } = this.parts
+    // Responses repeat this random ID, which tells them from the responses to other checks.
     const id = Math.floor(host.random() * 2 ** 48)
     const offsets = new Map([[member.self, ownOffset]])
     const check = { id, askedAt: host.now(), ownOffset, offsets, waitUntil: Infinity }
@@ -127,7 +128,9 @@ export class ClusterClock {
     // A response needs about as long to get into the log as the request did. Wait twice that, up to a limit, and one
     // election timeout more, because a peer may have to catch up before it responds.
     const { electionTimeout } = member
-    check.waitUntil = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
+    const loggedAt = host.now()
+    const requestMs = host.now() - check.askedAt
+    check.waitUntil = loggedAt + electionTimeout + Math.min(2 * requestMs, 5 * electionTimeout)
     this.alarm.soon()
   }
 
@@ -192,9 +195,14 @@ export class ClusterClock {
     const leadingMajority = known.slice(0, majority)
     const reachedByMajority = Math.min(...leadingMajority)
 
-    if (isOwnConfirmed) this.adopt(ownOffset, ownOffset, 'certain')
-    else if (hasAllResponses) this.adopt(ownOffset, reachedByMajority, 'certain')
-    else this.adopt(ownOffset, this.earliestPlausible(leadingMajority) ?? reachedByMajority, 'guess')
+    if (isOwnConfirmed) {
+      this.adopt({ ownOffset, chosenOffset: ownOffset, confidence: 'certain' })
+    } else if (hasAllResponses) {
+      this.adopt({ ownOffset, chosenOffset: reachedByMajority, confidence: 'certain' })
+    } else {
+      const chosenOffset = this.earliestPlausible(leadingMajority) ?? reachedByMajority
+      this.adopt({ ownOffset, chosenOffset, confidence: 'guess' })
+    }
     signals.clockChecked.emit()
   }
 
@@ -209,7 +217,8 @@ export class ClusterClock {
   }
 
   /** Stores a result: from now on, the time for commands comes from `chosenOffset` instead of `ownOffset`. */
-  private adopt(ownOffset: Offset, chosenOffset: Offset, confidence: 'certain' | 'guess'): void {
+  private adopt(result: { ownOffset: Offset; chosenOffset: Offset; confidence: 'certain' | 'guess' }): void {
+    const { ownOffset, chosenOffset, confidence } = result
     const { host, machine, log } = this.parts
     const correction = Math.round(chosenOffset - ownOffset)
     const expiresAt = host.now() + validForMs[confidence]

@@ -1,12 +1,12 @@
-import { Rejected, Unknown, Writer } from '../core/index.ts'
+import { Rejected, Unknown } from '../core/index.ts'
 import type { EngineStatus, Failure, Index, MembershipChange, NodeId } from '../core/index.ts'
-import { writeOperation } from '../machine/index.ts'
 import type { MachineContext, MachineState, Operation, Outcome } from '../machine/index.ts'
-import { conditions, isHealthy } from '../member/index.ts'
+import { isHealthy } from '../member/index.ts'
 import type { Member, MemberDescription, MembershipChanged } from '../member/index.ts'
 import { Alarm } from './alarm.ts'
 import type { MemberHost } from './member-host.ts'
 import { nameIn } from './names.ts'
+import { OperationEncoder } from './operation-encoder.ts'
 import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
 import { membersWithout } from './upgrade/features.ts'
@@ -25,12 +25,6 @@ export interface Applied {
 export function asRejected({ message, detail }: Failure): Rejected {
   return new Rejected(message, { code: detail.code === 'stopping' ? 'stopping' : 'no-leader' })
 }
-
-/**
- * How many election timeouts a transfer of leadership may take. The engine gives up after one, and an election may
- * follow.
- */
-const transferTimeout = 5
 
 const nothing = (): void => undefined
 
@@ -54,11 +48,7 @@ export class LocalMember {
   /** A _call_ is a request to the member whose promise has not settled yet. This has each call's `settle` function. */
   private readonly calls = new Set<(failure: Failure) => void>()
   private readonly waits: Waits
-  /** Every operation is encoded into this one writer. */
-  private readonly out = new Writer(1024)
-  /** The view that `encode` has last returned, and the buffer into which it points. */
-  private lastView: Uint8Array = new Uint8Array(0)
-  private lastViewBuffer: Uint8Array | undefined
+  private readonly encoder = new OperationEncoder()
   /** Why the member has stopped. Undefined while it is running. */
   private stopReason: string | undefined
 
@@ -185,32 +175,16 @@ export class LocalMember {
    * stops, `context` may get no response.
    */
   send(operation: Operation, context: MachineContext): number {
-    const bytes = this.encode(operation)
+    const bytes = this.encoder.encode(operation, this.machine.rules)
     this.member.submit(bytes, context)
     return bytes.length
   }
 
   /** Like `send`, but for an operation that completes an earlier call. A member that is closing still accepts it. */
   sendAccepted(operation: Operation, context: MachineContext): number {
-    const bytes = this.encode(operation)
+    const bytes = this.encoder.encode(operation, this.machine.rules)
     this.member.submitAccepted(bytes, context)
     return bytes.length
-  }
-
-  /** The result points into a shared buffer, so it is valid only until the next call. */
-  private encode(operation: Operation): Uint8Array {
-    const { out } = this
-    out.reset()
-    writeOperation(operation, this.machine.rules, out)
-
-    // `out.control` is the writer's buffer. Creating a view of it costs about as much as writing a small command, so
-    // the last view is reused if it still fits. That is common, since commands often have the same length.
-    const isSameView = this.lastView.length === out.length && this.lastViewBuffer === out.control
-    if (!isSameView) {
-      this.lastViewBuffer = out.control
-      this.lastView = out.control.subarray(0, out.length)
-    }
-    return this.lastView
   }
 
   /** Sends a message to a peer's replica, outside the log. Returns false if it was not sent. Call it inside `enter`. */
@@ -248,43 +222,13 @@ export class LocalMember {
     return this.call<MembershipChanged>((settle) => this.member.change(changes, settle))
   }
 
-  /**
-   * Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success.
-   */
-  async transfer(to: NodeId | undefined): Promise<Failure | undefined> {
-    const isDone = (): boolean => {
-      const { leader } = this.status
-      return to === undefined ? leader !== undefined && leader !== this.self : leader === to
-    }
-    if (this.refusal !== undefined) return this.refusal
-    if (isDone()) return undefined
-
-    const { leading, leader, membership } = this.status
-    if (!leading) {
-      const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameIn(leader)}`
-      return new Rejected(`only the leader can transfer leadership: ${advice}`, { code: 'no-leader' })
-    }
-    if (to !== undefined && !membership.voters.includes(to))
-      return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
-
-    // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
-    const hasBegun = await this.call<boolean>((settle) => settle(this.member.transfer(to)))
-    if (hasBegun === false) return new Rejected(whyNoSuccessor(this.member, to), { code: 'no-voters' })
-
-    const hasSucceeded = await this.waitFor(isDone, this.now() + transferTimeout * this.electionTimeout)
-    if (hasSucceeded) return undefined
-    return this.stopReason === undefined
-      ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
-      : new Unknown(this.stopReason, { code: 'stopping' })
-  }
-
   /** Resolves with true once the condition holds, or with false at the time `until` or when the member stops. */
   async waitFor(condition: () => boolean, until: number): Promise<boolean> {
     return this.waits.add(condition, until)
   }
 
   /** Runs `ask` inside the member, and waits until it calls `settle`, or the member stops. */
-  private async call<Answer>(ask: (settle: (answer: Answer | Failure) => void) => void): Promise<Answer | Failure> {
+  async call<Answer>(ask: (settle: (answer: Answer | Failure) => void) => void): Promise<Answer | Failure> {
     const { refusal } = this
     if (refusal !== undefined) return refusal
 
@@ -305,8 +249,10 @@ export class LocalMember {
    */
   explained<Answer>(answer: Answer | Failure): Answer | Failure {
     const why = this.stopReason
-    if (why === undefined || !(answer instanceof Rejected || answer instanceof Unknown)) return answer
-    if (answer.detail.code !== 'stopping') return answer
+    if (why === undefined) return answer
+
+    const isFailure = answer instanceof Rejected || answer instanceof Unknown
+    if (!isFailure || answer.detail.code !== 'stopping') return answer
     return answer instanceof Rejected ? new Rejected(why, { code: 'stopping' }) : new Unknown(why, { code: 'stopping' })
   }
 
@@ -316,17 +262,4 @@ export class LocalMember {
     this.waits.end()
     for (const settle of this.calls) settle(new Unknown(why, { code: 'stopping' }))
   }
-}
-
-/** Explains why the member has refused to begin a transfer of leadership. */
-function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
-  if (to === undefined) return 'no other voter can take over'
-
-  const refusal = `member ${nameIn(to)} cannot take over`
-  const condition = health.view().members.find(({ id }) => id === to)?.condition
-  if (condition !== undefined && !isHealthy(condition))
-    return `${refusal}, because it ${conditions[condition].text}: fix it first, or choose a healthy voter`
-
-  const reason = engine.faultModel.isByzantine ? ': with PBFT, only the next member in turn can' : ' now: try again'
-  return refusal + reason
 }

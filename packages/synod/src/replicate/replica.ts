@@ -35,6 +35,8 @@ import { watchMember } from './watch-member.ts'
 
 /** 24 hours. */
 const defaultKeyRetentionMs = 86_400_000
+/** 5 minutes. */
+const defaultEffectTimeoutMs = 300_000
 
 /**
  * A member with a user's state machine, and all the parts that work beside it, for production and simulation alike.
@@ -104,7 +106,9 @@ export class Replica {
     const shared = { member: this.local, machine: machine.state, signals, log }
     const catchUp = new CatchUp(member, signals)
     const clock = new ClusterClock({ ...shared, host })
-    const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? defaultKeyRetentionMs), clockMax)
+    // The option may be a fraction or Infinity, but the log needs an integer within the range of its clock.
+    const requestedRetention = parts.keyRetention ?? defaultKeyRetentionMs
+    const keyRetention = Math.min(Math.ceil(requestedRetention), clockMax)
     const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
     const advertisement = new Advertisement({ ...shared, ...offer })
     // The _cluster level_ says which of Synod's features are turned on. A cluster that was restored from a backup would
@@ -145,7 +149,7 @@ export class Replica {
     this.subscriptions = new Subscriptions({ ...serving, host })
     this.events = new Events({ ...serving, watched: member, versionSwitch })
 
-    const { perform, concurrentEffects = 16, effectTimeout = 300_000 } = parts
+    const { perform, concurrentEffects = 16, effectTimeout = defaultEffectTimeoutMs } = parts
     const leading = { ...serving, events: this.events }
     new Timers({ ...leading, execution, code, clock }).start()
     if (perform === undefined) warnOfUnperformedEffects(leading)

@@ -1,9 +1,11 @@
 import { isError, membersOf, Rejected } from '../core/index.ts'
-import type { Halt, MembershipChange, NodeId, SnapshotSource } from '../core/index.ts'
+import type { Halt, MembershipChange, NodeId } from '../core/index.ts'
 import { handlersOf, type AnswerOf, type MachineApi, type ReadContext } from '../machine/index.ts'
 import { addressIn, readContact } from '../member/index.ts'
 import { abortable, abortedBefore } from './abort.ts'
 import { changeTimers, failedTimers, type FailedTimer } from './admin/failed-timers.ts'
+import { transferLeadership } from './admin/leadership-transfer.ts'
+import { backUpReplica, type WriteBackup } from './backup/live-backup.ts'
 import {
   checkCall,
   subscribeRules,
@@ -17,13 +19,9 @@ import { metricsText, type ProcessFigures } from './monitoring/metrics.ts'
 import { checkName, joiningMember, nameIn, type JoiningMember } from './names.ts'
 import type { Replica } from './replica.ts'
 import { Selections } from './calls/selections.ts'
+import type { HostCounters, ReplicatedMetrics } from './monitoring/replicated-metrics.ts'
 import type { Emitted, SubscribeOptions } from './streams/subscriptions.ts'
 
-/**
- * How long a finished backup waits for the members to compare the state that it holds. A large immutable state is
- * compared only rarely, so after this time the backup is accepted anyway, with a warning.
- */
-const backupComparisonMs = 5000
 /** How long `close` waits for a successor and for requests in flight. */
 const graceMs = 3000
 
@@ -50,35 +48,6 @@ export interface MemberDetails {
   readonly leads: boolean
 }
 
-/** The result of `Replicated.metrics`. All counters except `commands` restart at zero when this member starts. */
-export interface ReplicatedMetrics {
-  /** The current term. */
-  readonly term: number
-  /** 1 if this member is the leader, otherwise 0. */
-  readonly leads: number
-  /** The last log index that is known to be committed. */
-  readonly decidedIndex: number
-  /** Number of commands applied since the cluster was created. */
-  readonly commands: number
-  /** Number of open sessions. Each member opens one to deduplicate its commands. */
-  readonly sessions: number
-  /** Number of effects that are not yet recorded as performed. */
-  readonly waitingEffects: number
-  /** Number of requests in flight on this member. */
-  readonly waitingCalls: number
-  /** How often this member learned of a new leader. */
-  readonly leaderChanges: number
-  /** Number of bytes written to the journal. */
-  readonly journalBytes: number
-  /** Number of journal syncs. */
-  readonly journalSyncs: number
-  /** Total time spent in journal syncs, in seconds. */
-  readonly journalSyncSeconds: number
-}
-
-/** The metrics that the process or the simulation counts, rather than the replica. */
-export type HostCounters = Pick<ReplicatedMetrics, 'leaderChanges' | `journal${'Bytes' | 'Syncs' | 'SyncSeconds'}`>
-
 /** What the handle needs from the process or the simulation that has started its member. */
 interface ReplicatedParts {
   readonly counters: () => HostCounters
@@ -88,16 +57,8 @@ interface ReplicatedParts {
   readonly stop: (graceMs: number) => Promise<void>
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
-  /**
-   * Writes a backup to `file`. It calls `open` with a path for temporary files, and writes the snapshot that this
-   * returns. It then calls `approve`, and replaces `file` unless that throws. Undefined in a simulation.
-   */
-  readonly writeBackup?: (
-    file: string,
-    open: (scratch: string) => Promise<SnapshotSource>,
-    signal: AbortSignal | undefined,
-    approve: () => Promise<void>,
-  ) => Promise<void>
+  /** Undefined in a simulation. */
+  readonly writeBackup?: WriteBackup
   /** Under PBFT, describes a new member from its public key. Throws a `TypeError` if the key is unusable. */
   readonly withKey?: ((name: string, url: string, publicKey: string | undefined) => JoiningMember) | undefined
 }
@@ -128,11 +89,11 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     this.parts = parts
     this.selections = new Selections(replica.parts)
 
-    // The code may declare a command for a version of the machine that the cluster does not use yet. The last argument
-    // lets a call of such a command wait until the cluster has switched to that version.
-    this.calls = new Calls(handlersOf(replica.parts.code.machine), this, replica.execution, async (allows) =>
-      replica.versionSwitch.until(allows, replica.local.now() + replica.parts.timeout),
-    )
+    // The code may declare a command for a version of the machine that the cluster does not use yet. A call of such a
+    // command waits until the cluster has switched to that version.
+    const untilVersion = async (allows: (version: number) => boolean): Promise<void> =>
+      replica.versionSwitch.until(allows, replica.local.now() + replica.parts.timeout)
+    this.calls = new Calls(handlersOf(replica.parts.code.machine), this, replica.execution, untilVersion)
     this.commands = this.calls.methods('commands') as Commands<Api>
     this.queries = this.calls.methods('queries') as Queries<Api>
   }
@@ -303,7 +264,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * `Unknown` if it has not succeeded after five election timeouts.
    */
   async transferLeadership(name?: string): Promise<void> {
-    const failure = await this.replica.local.transfer(name === undefined ? undefined : this.idOf(name))
+    const successor = name === undefined ? undefined : this.idOf(name)
+    const failure = await transferLeadership(this.replica, successor)
     if (failure !== undefined) throw failure
   }
 
@@ -366,45 +328,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    */
   async backup(file: string, { signal }: CallOptions = {}): Promise<void> {
     const { writeBackup } = this.parts
-    const { machine, reads } = this.replica
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
-
-    // The number of commands that the state in the backup includes.
-    let commands = 0
-    const open = async (scratch: string): Promise<SnapshotSource> => {
-      const beginUnlessAborted = (): SnapshotSource | Error | undefined =>
-        signal?.aborted === true ? undefined : beginBackup(machine, scratch)
-
-      // Begin the snapshot within a linearizable read. If the read succeeds, `taken` is the callback's result.
-      const read = await abortable(reads.linearizable(beginUnlessAborted), signal)
-      if (isError(read) || read.taken === undefined) throw signal?.aborted === true ? signal.reason : read
-
-      const snapshot = read.taken
-      if (isError(snapshot)) throw snapshot
-
-      commands = machine.state.commands
-      return snapshot
-    }
-
-    await writeBackup(file, open, signal, async () => this.approveBackup(commands, signal))
-  }
-
-  /**
-   * Waits until the members have compared their states after this number of commands, and throws if the backup must be
-   * discarded. A member that has just diverged does not know it yet, and must not replace a good backup with its state.
-   */
-  private async approveBackup(commands: number, signal: AbortSignal | undefined): Promise<void> {
-    const { local, comparison, state, transitions, parts } = this.replica
-    const isCompared = (): boolean => !comparison.isPendingFor(commands)
-    await abortable(local.waitFor(isCompared, local.now() + backupComparisonMs), signal)
-    if (isCompared()) return
-
-    // The wait has ended without a comparison. That is acceptable only if it has merely timed out: the call is not
-    // aborted, the member still runs, and nothing suggests that its state is wrong.
-    signal?.throwIfAborted()
-    if (local.refusal !== undefined) throw local.refusal
-    if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })
-    parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
+    await backUpReplica(this.replica, writeBackup, file, signal)
   }
 
   /** Returns this member's metrics in Prometheus's text format. Serve them as `text/plain; version=0.0.4`. */
@@ -470,17 +395,5 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   /** @deprecated Internal, with no public replacement. */
   stopped(reason: Halt | undefined): void {
     this.replica.stopped(reason)
-  }
-}
-
-/**
- * Begins the snapshot for a backup. This runs in a callback of the member, where an exception would halt the member, so
- * an error is returned instead of thrown.
- */
-function beginBackup(machine: { backup(scratch: string): SnapshotSource }, scratch: string): SnapshotSource | Error {
-  try {
-    return machine.backup(scratch)
-  } catch (error) {
-    return isError(error) ? error : new Error(String(error))
   }
 }

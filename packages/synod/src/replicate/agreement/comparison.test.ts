@@ -10,19 +10,20 @@ import { Comparison } from './comparison.ts'
 import { Quarantine } from './quarantine.ts'
 import { Reporter } from './reporter.ts'
 
-// Members check that their states are equal. One member _asks_ for a comparison with a `compare` operation. Each member
-// then computes a digest (a checksum) of its state, and _reports_ it with a `digest` operation. A state is _confirmed_
-// if a majority has the same digest. Until then, `requiredState` keeps a starting member in the state `comparing`.
-// Afterward `requiredState` is undefined, and the member may serve.
+// Members check that their states are equal. One member asks for a comparison with a `compare` operation, and each
+// member then reports a digest (a checksum) of its state. A state is _confirmed_ if a majority has the same digest.
 //
-// A state that came from a peer's snapshot is a _copy_, which `Quarantine` remembers. A copy agrees with that peer even
-// if both are wrong, so the other members get time to object.
-//
-// These tests cover cases that a simulated cluster does not reach. Member a runs in manual time, and its operations are
-// applied at once. Member b reports the same digests as a, and c is down.
+// These tests cover cases that a simulated cluster does not reach. `comparison.requiredState` is 'comparing' while the
+// member must wait for a confirmation, and undefined once it may serve.
+
+/** The first cluster level at which all members respond to `compare`. */
+const comparingLevel = 2
 
 const disk = { write: () => undefined, sync() {}, syncDirectory() {}, remove() {} } as unknown as Ports['disk']
 
+/**
+ * Member a, in manual time. Its operations are applied at once. Member b reports the same digests as a, and c is down.
+ */
 class ScriptedMember extends ManualTime {
   readonly self = 'a'
   readonly electionTimeout = 5000
@@ -32,15 +33,16 @@ class ScriptedMember extends ManualTime {
   readonly state = new ReplicaState()
   readonly quarantine = new Quarantine({ disk, log: silent }, () => undefined)
   /** Whether the peers have announced that they respond to `compare`. */
-  readonly peersRespondTo = (): boolean => true
+  havePeersAnnouncedCompare = true
+  readonly peersRespondTo = (): boolean => this.havePeersAnnouncedCompare
   readonly enter = (call: () => void): void => call()
   readonly read = async <State>(take: () => State) => ({ state: take() })
   losesOperations = false
-  /** How many comparisons the member has asked for. */
-  requests = 0
+  comparisonsRequested = 0
+  /** The index of the last applied entry. */
   applied = 0
 
-  /** Builds the comparison, raises the cluster level to 2, and applies one command. */
+  /** Builds the comparison, raises the cluster level to `comparingLevel`, and applies one command. */
   async start(): Promise<Comparison> {
     const { machine, signals, quarantine, state } = this
     const parts = { member: this, machine, signals, quarantine, state }
@@ -55,9 +57,9 @@ class ScriptedMember extends ManualTime {
     })
     signals.opened.emit()
 
-    // Raise the level from 0 to 2, which is the first level at which all members respond to `compare`. The first
-    // argument of `entryAt` is the level in force when the entry is written.
-    machine.apply(++this.applied, entryAt(0, { type: 'raise', level: 2 }), undefined)
+    // The raise itself is encoded for level 0, which is still in force.
+    this.applied++
+    machine.apply(this.applied, entryAt(0, { type: 'raise', level: comparingLevel }), /* contexts */ undefined)
     // A command needs an open session.
     this.apply({ type: 'open', member: 'a', opening: 1 })
     this.apply(commandWith({ text: '1' }))
@@ -65,7 +67,7 @@ class ScriptedMember extends ManualTime {
   }
 
   async submit(operation: Operation) {
-    if (operation.type === 'compare') this.requests++
+    if (operation.type === 'compare') this.comparisonsRequested++
     if (this.losesOperations) return new Unknown('lost', { code: 'timeout' })
 
     // Tell the machine to compute a digest at the index that this operation is about to get.
@@ -80,8 +82,15 @@ class ScriptedMember extends ManualTime {
     return { outcome: undefined, session: 1 }
   }
 
+  /** Makes the member compute a digest of its present state, as if a peer had asked for one. */
+  beginDigest(): void {
+    this.machine.digests.begin(this.applied)
+    this.signals.applied.emit()
+  }
+
   private apply(operation: Operation): void {
-    this.machine.apply(++this.applied, entryAt(2, operation), undefined)
+    this.applied++
+    this.machine.apply(this.applied, entryAt(comparingLevel, operation), /* contexts */ undefined)
     this.signals.applied.emit()
   }
 }
@@ -90,19 +99,20 @@ test('a member whose report is lost asks for another comparison, even if its sta
   const member = new ScriptedMember()
   await member.start()
   member.state.enter('serving')
-  // The times are milliseconds since the start. Each period is longer than the interval between comparisons.
-  await member.runUntil(3000)
-  expect(member.requests).toBe(0)
+  // Each of the two periods is longer than the pause between comparisons.
+  const periodMs = 3000
+  await member.runUntil(periodMs)
+  expect(member.comparisonsRequested).toBe(0)
 
-  // Let the member compute a digest, whose report is then lost.
   member.losesOperations = true
-  member.machine.digests.begin(member.applied)
-  member.signals.applied.emit()
-  await member.runUntil(6000)
+  member.beginDigest()
+  await member.runUntil(2 * periodMs)
 
-  expect(member.requests).toBe(1)
+  expect(member.comparisonsRequested).toBe(1)
 })
 
+// A state that came from a peer's snapshot is a _copy_, which `Quarantine` remembers. A copy agrees with that peer even
+// if both are wrong, so the other members get time to object.
 test('a copy is confirmed after one election timeout without objection, although it is compared again meanwhile', async () => {
   const member = new ScriptedMember()
   member.quarantine.markCopy()
@@ -111,7 +121,7 @@ test('a copy is confirmed after one election timeout without objection, although
 
   await member.runUntil(member.electionTimeout - 1)
   expect(comparison.requiredState).toBe('comparing')
-  expect(member.requests).toBeGreaterThan(1)
+  expect(member.comparisonsRequested).toBeGreaterThan(1)
 
   await member.runUntil(member.electionTimeout)
   expect(comparison.requiredState).toBeUndefined()
@@ -123,15 +133,16 @@ test('a state counts as a copy as soon as the engine has adopted a snapshot, bef
   member.signals.ticked.emit()
   expect(member.quarantine.isCopy).toBe(false)
 
+  // A snapshot beyond the last applied entry can only have come from a peer.
   Object.assign(member.status, { snapshot: { index: 100 } })
   member.signals.ticked.emit()
 
   expect(member.quarantine.isCopy).toBe(true)
 })
 
-test('at level 2, a member asks for its comparison whatever a peer has published', async () => {
-  // No peer has announced that it responds to `compare`.
-  const member = Object.assign(new ScriptedMember(), { peersRespondTo: () => false })
+test('at cluster level 2, a member asks for its comparison even if no peer has announced support for that', async () => {
+  const member = new ScriptedMember()
+  member.havePeersAnnouncedCompare = false
   const comparison = await member.start()
 
   member.state.enter('comparing')

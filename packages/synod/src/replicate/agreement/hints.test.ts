@@ -29,15 +29,18 @@ function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
   }).text()
 }
 
-test('a divergence suggests running commands on the leader, and names what that needs', () => {
-  const rewrite = "declare `commands` with `collections` or `sqlite`, and set `execution: 'leader'`"
-
-  // This machine has declared commands and a mutable state, so it lacks only the option.
+// The option needs a machine with declared commands and a mutable state.
+test('a divergence suggests only the option if the machine has all that it needs', () => {
   expect(hintFor(collections(schema, { commands }))).toContain("deployment, set `execution: 'leader'`")
+})
 
-  // The first of these has an `apply` instead of commands, and the second an immutable state.
-  expect(hintFor(collections(schema, () => 0))).toContain(rewrite)
-  expect(hintFor(versioned({ initial: () => 0, commands }))).toContain(rewrite)
+test('the hint also says how to rewrite a machine that cannot have the option', () => {
+  const rewrite = "declare `commands` with `collections` or `sqlite`, and set `execution: 'leader'`"
+  const withApplyInsteadOfCommands = collections(schema, () => 0)
+  const withImmutableState = versioned({ initial: () => 0, commands })
+
+  expect(hintFor(withApplyInsteadOfCommands)).toContain(rewrite)
+  expect(hintFor(withImmutableState)).toContain(rewrite)
 })
 
 test('the option is not suggested if it is set, or with PBFT', () => {

@@ -13,36 +13,37 @@ function diskWithRecord(text: string): Pick<Ports['disk'], 'size' | 'read'> {
   out.u32(version)
   out.u32(crc32(encodeUtf8(text)))
   out.text(text)
+  const fileBytes = out.control.slice(0, out.length)
 
   return {
-    size: (_, done) => done(out.length),
-    read: (_name, offset, length, done) => done(out.control.slice(offset, offset + length)),
+    size: (_, done) => done(fileBytes.length),
+    read: (_name, offset, length, done) => done(fileBytes.slice(offset, offset + length)),
   }
 }
 
-// The records are incomplete JSON, not an object, and an object with a field of the wrong type.
-test.each(['{"disk":', 'null', '{"through":"9","overruled":0,"overruledAt":0}'])(
-  'the record %s counts as damage, although its checksum is right',
-  (text) => {
-    const warn = vi.fn<() => void>()
-    const done = vi.fn<() => void>()
-    const ports = { disk: diskWithRecord(text), checksum: crc32, log: { warn } } as unknown as Ports
-    const file = new OutcomeFile(ports, () => undefined)
+test.each([
+  { flaw: 'incomplete JSON', text: '{"disk":' },
+  { flaw: 'no object', text: 'null' },
+  { flaw: 'a field of the wrong type', text: '{"through":"9","overruled":0,"overruledAt":0}' },
+])('a record with $flaw counts as damage, although its checksum is right', ({ text }) => {
+  const warn = vi.fn<() => void>()
+  const done = vi.fn<() => void>()
+  const ports = { disk: diskWithRecord(text), checksum: crc32, log: { warn } } as unknown as Ports
+  const file = new OutcomeFile(ports, /* halt */ () => undefined)
 
-    file.load(done)
+  file.load(done)
 
-    // The member starts with a warning, and knows the outcome of no command.
-    expect(done).toHaveBeenCalledExactlyOnceWith(undefined)
-    expect(warn).toHaveBeenCalledOnce()
-    expect(file.through).toBe(0)
-  },
-)
+  // The member starts with a warning, and knows the outcome of no command.
+  expect(done).toHaveBeenCalledExactlyOnceWith(undefined)
+  expect(warn).toHaveBeenCalledOnce()
+  expect(file.through).toBe(0)
+})
 
 test('an I/O error stops the startup, and does not count as a missing file', () => {
   const disk: Pick<Ports['disk'], 'size'> = { size: (_, done) => done(new DiskError('io', 'input/output error')) }
   const done = vi.fn<() => void>()
 
-  new OutcomeFile({ disk } as Ports, () => undefined).load(done)
+  new OutcomeFile({ disk } as Ports, /* halt */ () => undefined).load(done)
 
   expect(done).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'disk' }))
 })

@@ -1,46 +1,18 @@
-import {
-  DiskError,
-  encodeUtf8,
-  Malformed,
-  Reader,
-  Writer,
-  type Halt,
-  type Index,
-  type Milliseconds,
-  type Ports,
-} from '../../core/index.ts'
-import { hasFields, parseStored, type CodeSums, type Thrown } from '../../machine/index.ts'
+import { DiskError, Malformed, Writer, type Halt, type Index, type Milliseconds, type Ports } from '../../core/index.ts'
+import type { CodeSums, Thrown } from '../../machine/index.ts'
+import { fileName, readRecords, writeFileHeader, writeRecord, type FileRecord } from './outcome-records.ts'
 
-const fileName = 'outcomes'
-const magic = encodeUtf8('SYNODOUT')
-const version = 1
 const syncEvery: Milliseconds = 1000
 
 export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
-
-/** The first record. It stores the fields `diskId` (as `disk`), `after` and `code` of `OutcomeFile`. */
-type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
-/** One rejected command, with the error that `apply` has thrown. */
-type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
-/** The last record. It stores the fields of `OutcomeFile` that have these names. */
-type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
-type FileRecord = HeadRecord | RejectionRecord | ProgressRecord
-
-/** The checksum and the length before a record's JSON text. */
-const recordHeaderBytes = 8
 
 /**
  * Remembers which commands this member has applied and which it has rejected, for as long as a restart may replay them.
  * `OutcomeGuard` owns it, and identifies a command by its number in the order of application.
  *
  * The file covers one range of commands without gaps, and lists only the rejected ones. All others in the range were
- * applied. After a magic string and a version, the file has these records:
- *
- *     HeadRecord, RejectionRecord, RejectionRecord, ..., ProgressRecord
- *
- * A write usually begins where the progress record is. It puts any new rejections there, followed by a new progress
- * record. Each record's checksum also covers all earlier records, so a reader notices a mix of old and new bytes after
- * a power loss, and keeps only the records before it.
+ * applied. It has a head record, one record for each rejection, and a _progress record_ with the end of the range. A
+ * write usually begins where the progress record is. It puts any new rejections there, and then a new progress record.
  *
  * A change becomes durable in two steps:
  *
@@ -114,28 +86,8 @@ export class OutcomeFile {
 
   /** Loads the records up to any damage, which only causes a warning. Returns a `Halt` for an unsupported version. */
   private parse(bytes: Uint8Array): Halt | undefined {
-    const input = new Reader(bytes)
     try {
-      if (!input.skip(magic)) throw new Malformed('it does not begin with SYNODOUT')
-      const foundVersion = input.u32()
-
-      let checksum = 0
-      for (;;) {
-        const expected = input.u32()
-        const body = input.bytes()
-        checksum = this.ports.checksum(body, checksum)
-        if (checksum !== expected || body.length === 0) throw new Malformed('a record has the wrong checksum')
-        // The version is checked after the checksum, so that a damaged file is not mistaken for one of another release.
-        if (foundVersion !== version) {
-          const message = `the file ${fileName} has version ${foundVersion}, but this release supports version ${version}`
-          return { code: 'incompatible', message }
-        }
-
-        const record = readRecord(body)
-        this.restore(record)
-        const isLast = 'through' in record
-        if (isLast) return undefined
-      }
+      return readRecords(bytes, this.ports, (record) => this.restore(record))
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       this.warnOfDamage(error)
@@ -153,6 +105,7 @@ export class OutcomeFile {
     } else if ('command' in record) {
       const { command, ...error } = record
       this.rejected.set(command, { type: 'thrown', ...error })
+      // This counts only if the progress record is lost.
       this.through = record.command
     } else {
       this.through = record.through
@@ -173,7 +126,7 @@ export class OutcomeFile {
 
     this.diskId = diskId
     this.code = undefined
-    this.markOverruled(0, 0)
+    this.markOverruled(/* command */ 0, /* index */ 0)
     this.beginRangeAfter(0)
   }
 
@@ -245,19 +198,12 @@ export class OutcomeFile {
     const { out, appendPoint, after, through, overruled, overruledAt } = this
     let checksum = appendPoint?.checksum ?? 0
     const add = (record: FileRecord): void => {
-      // A record is a checksum, a length and the JSON text. The checksum is written as 0 first, and filled in once the
-      // text is in the writer's buffer, `out.control`.
-      const at = out.length
-      out.u32(0)
-      out.text(JSON.stringify(record))
-      checksum = this.ports.checksum(out.control, checksum, at + recordHeaderBytes, out.length)
-      out.view.setUint32(at, checksum, true)
+      checksum = writeRecord(out, record, checksum, this.ports)
     }
 
     out.reset()
     if (appendPoint === undefined) {
-      out.raw(magic)
-      out.u32(version)
+      writeFileHeader(out)
       add({ disk: this.diskId ?? '', after, code: this.code })
     }
 
@@ -338,16 +284,6 @@ export class OutcomeFile {
       error: error.message,
     })
   }
-}
-
-function readRecord(body: Uint8Array): FileRecord {
-  const record = parseStored(body)
-  const isKnown =
-    hasFields(record, { disk: 'string', after: 'number' }) ||
-    hasFields(record, { command: 'number', name: 'string', message: 'string' }) ||
-    hasFields(record, { through: 'number', overruled: 'number', overruledAt: 'number' })
-  if (!isKnown) throw new Malformed('a record has an unknown type')
-  return record as FileRecord
 }
 
 function diskFailure(error: DiskError): Halt {

@@ -8,6 +8,8 @@ import {
   type VotesNote,
 } from '../../machine/index.ts'
 import { OutcomeFile, type OutcomePorts } from './outcome-file.ts'
+import { noVerdictMessage, nowThrowsMessage, overruledMessage, wrongSnapshotMessage } from './outcome-messages.ts'
+import { UnappliedNotes } from './unapplied-notes.ts'
 import { Verdicts, type Verdict } from './verdicts.ts'
 
 export interface OutcomeGuardParts {
@@ -26,12 +28,6 @@ export interface OutcomeGuardParts {
 interface GuardedMember {
   readonly status: EngineStatus
   readonly diskId: string | undefined
-}
-
-interface DecidedNote {
-  readonly index: Index
-  readonly author: NodeId
-  readonly note: VotesNote
 }
 
 /** `apply` has thrown at this command, and the member applies nothing more until there is a verdict on the command. */
@@ -88,10 +84,7 @@ export class OutcomeGuard implements Guard {
   private readonly commandOfError = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
   private readonly unvoted = new Set<number>()
-  /** The notes with votes that are decided in the log, oldest first. */
-  private decidedNotes: DecidedNote[] = []
-  /** How many of `decidedNotes` are applied. They are removed all at once, because a replay may have very many. */
-  private appliedNoteCount = 0
+  private readonly unappliedNotes = new UnappliedNotes()
 
   /** The number of commands in the newest snapshot or saved database. Their outcomes are part of the saved state. */
   private savedCommands = 0
@@ -104,7 +97,9 @@ export class OutcomeGuard implements Guard {
   constructor(parts: OutcomeGuardParts) {
     this.parts = parts
     this.file = new OutcomeFile(parts.ports, parts.halt)
-    this.verdicts = new Verdicts(parts.isByzantine ? () => this.voters : undefined)
+    // A vote states the number of voters. A Byzantine member could lie about that, so the membership is used instead.
+    const trustedVoters = parts.isByzantine ? () => this.voters : undefined
+    this.verdicts = new Verdicts(trustedVoters)
   }
 
   get hasStopped(): boolean {
@@ -168,7 +163,7 @@ export class OutcomeGuard implements Guard {
    */
   decided(index: Index, author: NodeId, note: VotesNote): void {
     this.verdicts.add(author, note)
-    this.decidedNotes.push({ index, author, note })
+    this.unappliedNotes.push({ index, author, note })
     const { stage } = this
     if (stage.type === 'waiting' && this.verdicts.get(stage.command) !== undefined) this.resume(stage)
   }
@@ -207,7 +202,8 @@ export class OutcomeGuard implements Guard {
     if (isNewEntry) file.setCode(this.parts.code)
 
     // Rule 3: an inherited command throws, and nothing shows what the previous code did with it.
-    if (!isNewEntry && thrown !== undefined && expected === undefined && this.mayHaveBeenApplied(place)) {
+    const isInheritedWithoutOutcome = !isNewEntry && expected === undefined
+    if (thrown !== undefined && isInheritedWithoutOutcome && this.mayHaveBeenApplied(place)) {
       this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
       return thrown
     }
@@ -278,32 +274,24 @@ export class OutcomeGuard implements Guard {
     if (this.hasStopped) return
     this.appliedIndex = index
 
-    let next = this.takeNoteThrough(index)
+    let next = this.unappliedNotes.takeThrough(index)
     while (next !== undefined) {
       for (const command of [...next.note.rejected, ...next.note.applied]) {
-        // A vote on a command that does not exist yet is invalid. Any other vote calls for this member's own.
-        if (command < 1 || command > commands) this.verdicts.discard(command, next.author)
-        else if (this.stopIfOverruled(command)) return
-        else this.unvoted.add(command)
+        // A vote on a command that does not exist yet is invalid.
+        if (command < 1 || command > commands) {
+          this.verdicts.discard(command, next.author)
+          continue
+        }
+
+        if (this.stopIfOverruled(command)) return
+        // A peer's vote calls for this member's own.
+        this.unvoted.add(command)
       }
       this.parts.votesChanged?.()
-      next = this.takeNoteThrough(index)
+      next = this.unappliedNotes.takeThrough(index)
     }
 
     this.file.write()
-  }
-
-  /** Takes the oldest unapplied note from `decidedNotes`, provided that it is in the log at or before `index`. */
-  private takeNoteThrough(index: Index): DecidedNote | undefined {
-    const next = this.decidedNotes[this.appliedNoteCount]
-    if (next === undefined || next.index > index) return undefined
-
-    this.appliedNoteCount++
-    if (this.appliedNoteCount === this.decidedNotes.length) {
-      this.decidedNotes = []
-      this.appliedNoteCount = 0
-    }
-    return next
   }
 
   /**
@@ -319,7 +307,7 @@ export class OutcomeGuard implements Guard {
     // Record the verdict in place of this member's outcome, for the next start. The present state will be discarded
     // then, so `discardedThrough` moves up to the newest note or, if all notes are applied, to the last applied entry.
     this.file.set(command, verdict === 'applied' ? verdict : rejectedByMajority())
-    this.file.markOverruled(command, this.decidedNotes.at(-1)?.index ?? this.appliedIndex)
+    this.file.markOverruled(command, this.unappliedNotes.newestIndex ?? this.appliedIndex)
     this.file.flush()
 
     const isSaved = command <= this.savedCommands
@@ -348,7 +336,7 @@ export class OutcomeGuard implements Guard {
 
     // Before the member has opened, the snapshot is its own, and has the wrong outcome. Later, it comes from a peer,
     // and has the right one.
-    if (this.openedMember === undefined) this.stop(wrongSnapshotMessage(overruled), true)
+    if (this.openedMember === undefined) this.stop(wrongSnapshotMessage(overruled), /* isSaved */ true)
     else this.file.markOverruled(noCommand)
   }
 
@@ -359,7 +347,10 @@ export class OutcomeGuard implements Guard {
   verdictOn(thrown: Thrown): Verdict | 'pending' | 'unknown' {
     const command = this.commandOfError.get(thrown)
     if (command === undefined) return 'unknown'
-    return this.verdicts.get(command) ?? (this.file.get(command) === undefined ? 'unknown' : 'pending')
+
+    const verdict = this.verdicts.get(command)
+    if (verdict !== undefined) return verdict
+    return this.file.get(command) === undefined ? 'unknown' : 'pending'
   }
 
   /** The votes that this member still has to put into the log, if any. */
@@ -399,6 +390,7 @@ export class OutcomeGuard implements Guard {
     if (this.stage.type === 'waiting') this.endWaitIfDue(this.stage)
 
     // A restart begins at the engine's snapshot, so the outcomes before that are no longer needed.
+    // Without a snapshot, -1 lies before every index, even 0.
     const restartIndex = this.member.status.snapshot?.index ?? -1
     const newest = this.pendingSnapshots.findLast(({ index }) => index <= restartIndex)
     if (newest !== undefined) {
@@ -416,40 +408,4 @@ const errorAfterStop: Thrown = { type: 'thrown', name: 'Error', message: 'this m
 
 function rejectedByMajority(): Thrown {
   return { type: 'thrown', name: 'Error', message: storedOutcomes.rejectedByMajority }
-}
-
-function nowThrowsMessage(command: number, appliedWhere: string, { name, message }: Thrown): string {
-  return (
-    `command ${command} was applied ${appliedWhere}, but ` +
-    `now \`apply\` throws ${name} ${JSON.stringify(message.slice(0, 200))}. Its caller may have been ` +
-    'told that it succeeded: start this member with a version of `apply` that accepts the command'
-  )
-}
-
-function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): string {
-  const cause =
-    verdict === 'rejected'
-      ? `this member applied command ${command}, but a majority rejected it: they run different versions of \`apply\`. ` +
-        'The command does not count, even if this member acknowledged it'
-      : `this member rejected command ${command}, but the other members applied it: they run different versions of \`apply\``
-  if (isSaved) return `${cause}. Its saved state already contains the outcome`
-  return verdict === 'rejected'
-    ? `${cause}. Restart this member, which will then skip the command, and do not propose such commands until all ` +
-        'members run the same version'
-    : `${cause}. Restart this member with their version`
-}
-
-function noVerdictMessage(command: number, { name, message }: Thrown): string {
-  return (
-    `\`apply\` has changed, and throws ${name} ${JSON.stringify(message.slice(0, 200))} at command ${command}, which ` +
-    'was in flight when the members stopped. The previous code may have acknowledged it: start the members with that ' +
-    'code once, and then deploy the new code one member at a time'
-  )
-}
-
-function wrongSnapshotMessage(command: number): string {
-  return (
-    `this member and the majority disagree on whether command ${command} was applied, and this member's snapshot already ` +
-    'contains its outcome'
-  )
 }

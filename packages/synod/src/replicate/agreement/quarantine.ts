@@ -1,10 +1,10 @@
 import { decodeUtf8, DiskError, encodeUtf8, Malformed, type Halt, type Ports } from '../../core/index.ts'
 
 /**
- * A _verdict_ is the finding that this member's data is wrong. This table gives, for each halt code, the name of the
- * file that records such a verdict. The file contains the reason, and the member does not start while it exists.
+ * A _quarantine file_ records that this member's data is wrong. This table gives the file's name for each halt code.
+ * The file contains the reason, and the member does not start while it exists.
  */
-export const verdictFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
+export const quarantineFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
 
 /**
  * Why a member runs, but serves no calls: it is being repaired from its peers, or its state may be wrong. Each value is
@@ -18,7 +18,7 @@ type Doubt = 'repairing' | 'unconfirmed'
  */
 const copyFile = 'copied'
 
-type Verdict = Halt & { readonly code: keyof typeof verdictFiles }
+type WrongData = Halt & { readonly code: keyof typeof quarantineFiles }
 
 const remedy =
   'This member stays stopped. If a majority of the members is intact, repair it with `repairFromPeers`. Otherwise, ' +
@@ -34,8 +34,8 @@ export class Quarantine {
   doubt: Doubt | undefined
   /** Whether the state came from a peer, and has not been confirmed since. */
   isCopy = false
-  /** Whether this process has halted the member with a verdict. A verdict of an earlier run does not set it. */
-  hasVerdict = false
+  /** Whether this process has called `haltUntilRepaired`. The quarantine file of an earlier run does not set it. */
+  hasHaltedForRepair = false
   private readonly ports: Pick<Ports, 'disk' | 'log'>
   private readonly haltMember: (reason: Halt) => void
   private readonly markersBeingRemoved = new Set<string>()
@@ -46,8 +46,8 @@ export class Quarantine {
   }
 
   /**
-   * Reads the marker files at startup. If there is a verdict, or the disk fails, `done` gets the reason why the member
-   * must not start. Otherwise it gets the names of all files in the directory.
+   * Reads the marker files at startup. If there is a quarantine file, or the disk fails, `done` gets the reason why the
+   * member must not start. Otherwise it gets the names of all files in the directory.
    */
   load(done: (outcome: readonly string[] | Halt) => void): void {
     const { disk } = this.ports
@@ -57,28 +57,28 @@ export class Quarantine {
       this.doubt = (['repairing', 'unconfirmed'] as const).find((name) => names.includes(name))
       this.isCopy = names.includes(copyFile)
 
-      const code = (['diverged', 'corrupt'] as const).find((candidate) => names.includes(verdictFiles[candidate]))
+      const code = (['diverged', 'corrupt'] as const).find((candidate) => names.includes(quarantineFiles[candidate]))
       if (code === undefined) return done(names)
 
-      disk.read(verdictFiles[code], 0, reasonBytesMax, (bytes) => {
+      disk.read(quarantineFiles[code], 0, reasonBytesMax, (bytes) => {
         const reason = reasonIn(bytes) || 'the reason is unreadable'
-        done({ code, message: `an earlier run marked this member as ${verdictFiles[code]}: ${reason}. ${remedy}` })
+        done({ code, message: `an earlier run marked this member as ${quarantineFiles[code]}: ${reason}. ${remedy}` })
       })
     })
   }
 
-  /** Halts the member, which may then be restarted. Only damaged files count as a verdict here, and need a repair. */
+  /** Halts the member, which may then be restarted. The exception is damaged files (`corrupt`), which need a repair. */
   halt(reason: Halt): void {
     if (reason.code === 'corrupt') this.haltUntilRepaired({ ...reason, code: reason.code })
     else this.haltMember(reason)
   }
 
-  /** Halts the member, and records the verdict, so that the member cannot start again until it is repaired. */
-  haltUntilRepaired(verdict: Verdict): void {
-    if (this.hasVerdict) return
-    this.hasVerdict = true
-    this.createMarker(verdictFiles[verdict.code], `${verdict.message}\n`)
-    this.haltMember({ ...verdict, message: `${verdict.message}. ${remedy}` })
+  /** Halts the member, and writes a quarantine file, so that the member cannot start again until it is repaired. */
+  haltUntilRepaired(reason: WrongData): void {
+    if (this.hasHaltedForRepair) return
+    this.hasHaltedForRepair = true
+    this.createMarker(quarantineFiles[reason.code], `${reason.message}\n`)
+    this.haltMember({ ...reason, message: `${reason.message}. ${remedy}` })
   }
 
   /** Keeps the member from serving calls until `confirm`. */
@@ -128,7 +128,8 @@ export class Quarantine {
   private createMarker(name: string, text: string): void {
     const { disk } = this.ports
     const done = (error: DiskError | undefined): void => this.logFailure(name, error)
-    done(disk.write(name, 0, encodeUtf8(text)))
+    const writeError = disk.write(name, 0, encodeUtf8(text))
+    this.logFailure(name, writeError)
     disk.sync(name, done)
     disk.syncDirectory(done)
   }
@@ -138,7 +139,7 @@ export class Quarantine {
   }
 }
 
-/** Returns the text of a verdict file, or '' if it is unreadable, for example after a full disk or a power loss. */
+/** Returns the text of a quarantine file, or '' if it is unreadable, for example after a full disk or a power loss. */
 function reasonIn(bytes: Uint8Array | DiskError): string {
   try {
     return bytes instanceof DiskError ? '' : decodeUtf8(bytes).trim()

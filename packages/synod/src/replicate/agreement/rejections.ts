@@ -53,10 +53,10 @@ export class Rejections {
     const verdict = guard.verdictOn(thrown)
     if (verdict === 'rejected') return true
 
-    // With an old voter, a verdict may never come. This member's own rejection then counts, unless the vote has gone
-    // against it, or the member has stopped.
     // A member has a `refusal`, the error for new calls, only once it has stopped.
     const isRunning = member.refusal === undefined
+    // With an old voter, a verdict may never come. This member's own rejection then counts, unless the vote has gone
+    // against it, or the member has stopped.
     return this.hasOldVoter && verdict !== 'applied' && isRunning
   }
 

@@ -114,7 +114,8 @@ export class Reporter {
     // If a command throws on some members only, they vote on its outcome through the log. A member that lags may have
     // applied a command, and not yet have read that the majority rejected it. It must not report such a state, so it
     // catches up first.
-    const isLogged = (await this.catchUp()) && (await this.submitReport(report))
+    const hasCaughtUp = await this.catchUp()
+    const isLogged = hasCaughtUp ? await this.submitReport(report) : false
     if (!isLogged) this.lost.emit()
   }
 

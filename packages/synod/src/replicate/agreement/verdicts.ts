@@ -3,7 +3,7 @@ import type { VotesNote } from '../../machine/index.ts'
 
 export type Verdict = 'applied' | 'rejected'
 
-interface Tally {
+interface OpenVote {
   readonly votes: Map<NodeId, Verdict>
   /** The size of the electorate. Each vote states one, and the largest counts. */
   voters: number
@@ -17,8 +17,8 @@ interface Tally {
  * member's first vote counts, and a verdict is final.
  */
 export class Verdicts {
-  /** For each command's number: a `Tally` while the vote is open, and the `Verdict`, a string, once it has ended. */
-  private readonly commands = new Map<number, Tally | Verdict>()
+  /** For each command's number: an `OpenVote`, or the `Verdict`, a string, once the vote has ended. */
+  private readonly commands = new Map<number, OpenVote | Verdict>()
   private readonly trustedVoters: (() => readonly NodeId[]) | undefined
 
   /**
@@ -40,16 +40,16 @@ export class Verdicts {
   }
 
   private count(command: number, author: NodeId, vote: Verdict, voters: number): void {
-    const tally = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
-    if (typeof tally === 'string' || tally.votes.has(author)) return
+    const openVote = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
+    if (typeof openVote === 'string' || openVote.votes.has(author)) return
 
-    tally.votes.set(author, vote)
-    tally.voters = Math.max(tally.voters, voters)
+    openVote.votes.set(author, vote)
+    openVote.voters = Math.max(openVote.voters, voters)
 
-    const equalVotes = [...tally.votes.values()].filter((other) => other === vote).length
+    const equalVotes = [...openVote.votes.values()].filter((other) => other === vote).length
     // A rejection needs more than half of the voters. So once half have voted `applied`, a rejection is impossible.
-    const isFinal = vote === 'rejected' ? 2 * equalVotes > tally.voters : 2 * equalVotes >= tally.voters
-    this.commands.set(command, isFinal ? vote : tally)
+    const isFinal = vote === 'rejected' ? 2 * equalVotes > openVote.voters : 2 * equalVotes >= openVote.voters
+    this.commands.set(command, isFinal ? vote : openVote)
   }
 
   /** Returns undefined while there is no verdict. */
@@ -71,10 +71,10 @@ export class Verdicts {
 
   /** Takes back a vote that cannot be genuine, because it is in the log before its command. A verdict stays. */
   discard(command: number, author: NodeId): void {
-    const tally = this.commands.get(command)
-    if (typeof tally !== 'object') return
-    tally.votes.delete(author)
-    if (tally.votes.size === 0) this.commands.delete(command)
+    const openVote = this.commands.get(command)
+    if (typeof openVote !== 'object') return
+    openVote.votes.delete(author)
+    if (openVote.votes.size === 0) this.commands.delete(command)
   }
 
   /** Forgets the votes and verdicts on all commands up to and including this one. */

@@ -92,9 +92,9 @@ function installStandIns(): void {
 /** Returns a variant of `withInputs` that calls `onUse` after each command that has read the clock or drawn a value. */
 export function watchingInputs(onUse: () => void): typeof withInputs {
   return (inputs, change) => {
-    // `runningCommand` is cleared when `withInputs` returns, so `isUsed` must be read inside and returned with the
-    // result.
-    const [result, isUsed] = withInputs(inputs, () => [change(), runningCommand?.isUsed]) as unknown[]
+    // `runningCommand` is cleared when `withInputs` returns, so `isUsed` must be read before that.
+    const changeAndCheck = (): unknown[] => [change(), runningCommand?.isUsed]
+    const [result, isUsed] = withInputs(inputs, changeAndCheck) as unknown[]
     if (isUsed === true) onUse()
     return result
   }

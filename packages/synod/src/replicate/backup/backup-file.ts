@@ -142,11 +142,6 @@ async function writeSource(source: SnapshotSource, scratch: string, signal: Abor
   }
 }
 
-/** A helper for the code that restores backups, whose disk operations return their errors instead of throwing them. */
-export function check(error: Error | undefined): void {
-  if (error !== undefined) throw error
-}
-
 /**
  * Reads a backup, and passes the state in it to `onChunk`, which must not throw. Returns a hash of that state. Throws
  * if the file is unreadable, damaged or not a backup.

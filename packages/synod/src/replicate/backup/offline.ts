@@ -5,7 +5,8 @@
  * @module
  */
 import type { ReplicateOptions } from '../options.ts'
-import type { DirectoryBackup, DirectoryBackupOptions } from './recover.ts'
+import type { DirectoryBackup } from './log-replay.ts'
+import type { DirectoryBackupOptions } from './recover.ts'
 
 /**
  * Writes a backup from the directory of a stopped member, for disaster recovery after a quorum is lost for good. It

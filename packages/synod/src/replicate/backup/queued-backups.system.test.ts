@@ -5,6 +5,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { SnapshotSource } from '../../core/index.ts'
 import { queuedBackups } from './queued-backups.ts'
 
+// The members of a process write one backup at a time, so that a hanging mount blocks only one thread of the pool.
+// `write(file, open, signal)` calls `open` for the state to back up once it is that backup's turn.
+
 const empty: SnapshotSource = { next: () => undefined, close: () => undefined }
 
 test('a backup waits for one that hangs, unless it is aborted or goes to the data directory', async () => {

@@ -11,8 +11,9 @@ import { snapshotName, SnapshotWriter } from '../../member/index.ts'
 import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../runtime/index.ts'
 import { initialIdentity } from '../identity.ts'
 import { restoredMarker } from '../lineage.ts'
-import { checkOptions, type ReplicateOptions } from '../options.ts'
-import { check as throwIfError, readBackup, reportingErrors } from './backup-file.ts'
+import { checkOptions } from '../check-options.ts'
+import type { ReplicateOptions } from '../options.ts'
+import { readBackup, reportingErrors } from './backup-file.ts'
 
 /**
  * Implements `restoreFromBackup`. It checks that the machine can load the backup, copies it into the empty directory as
@@ -67,6 +68,11 @@ export async function restore<State, Command, Result, Piece, Effect>(
     const restoredMember = { ...initialLog, ...journalOptions, disk, checksum: nativeChecksum, identity }
     await completed((done) => formatRestored(restoredMember, done))
   })
+}
+
+/** The disk's operations return their errors instead of throwing them. */
+function throwIfError(error: Error | undefined): void {
+  if (error !== undefined) throw error
 }
 
 /** Starts a disk operation that takes a callback, waits for it, and throws if it has failed. */

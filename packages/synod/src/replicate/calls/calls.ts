@@ -1,12 +1,11 @@
 import { isInstance, Rejected } from '../../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../../machine/index.ts'
-import { declaredHandler, encodeValue, isEncodable, isThenable, nouns } from '../../machine/index.ts'
-import { rejectionOf, thrownOf } from '../../machine/index.ts'
+import { declaredHandler, encodeValue, isEncodable, nouns } from '../../machine/index.ts'
 import { unlessAborted } from '../abort.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import { checkCall, commandRules, queryRules, type CommandOptions, type ReadOptions } from './call-options.ts'
-import { refusePromise } from './selections.ts'
 import type { ProposalOptions } from './proposer.ts'
+import { callQueryOrReject } from './run-query.ts'
 import { validated } from './validation.ts'
 
 /** One method for each declaration. Its input is optional if the declared input may be undefined. */
@@ -71,12 +70,15 @@ export class Calls {
   /** Returns a member's `commands` or `queries`. The object has no prototype, so it has only the declared names. */
   methods(kind: Kind): object {
     const methods: Record<string, unknown> = Object.create(null)
-    for (const name of this.handlers?.[kind].keys() ?? [])
+    const names = this.handlers?.[kind].keys() ?? []
+    for (const name of names)
       methods[name] = async (input: unknown, options?: CommandOptions & ReadOptions) => {
-        checkCall(name, options, kind === 'commands' ? commandRules : queryRules)
-        return kind === 'commands'
-          ? this.command(name, input, options, 'member')
-          : this.query(name, input, options, 'member')
+        if (kind === 'commands') {
+          checkCall(name, options, commandRules)
+          return this.command(name, input, options, 'member')
+        }
+        checkCall(name, options, queryRules)
+        return this.query(name, input, options, 'member')
       }
     return methods
   }
@@ -112,7 +114,8 @@ export class Calls {
 
   /** Validates the input, and returns the command to propose, once the cluster can run it. Throws `Rejected`. */
   prepare(name: string, input: unknown, caller: Caller): NamedCommand | Promise<NamedCommand> {
-    const validation = validated(name, declaredHandler(this.handlers, 'commands', name, caller).schema, input)
+    const { schema } = declaredHandler(this.handlers, 'commands', name, caller)
+    const validation = validated(name, schema, input)
     return isInstance(validation, Promise)
       ? validation.then(async ({ value }) => this.whenVersionAllows(name, value))
       : this.whenVersionAllows(name, validation.value)
@@ -143,7 +146,8 @@ export class Calls {
     caller: Caller,
     step: QueryStep = (run) => run(),
   ): Promise<unknown> {
-    const validation = validated(name, declaredHandler(this.handlers, 'queries', name, caller).schema, input)
+    const { schema } = declaredHandler(this.handlers, 'queries', name, caller)
+    const validation = validated(name, schema, input)
     const { value } = isInstance(validation, Promise) ? await unlessAborted(validation, options?.signal) : validation
 
     return this.target.read((state, context) => {
@@ -171,36 +175,4 @@ export class Calls {
 function withUnvalidated(options: CommandOptions = {}, name: string, input: unknown): CommandOptions & ProposalOptions {
   const command = input === undefined ? [name] : [name, input]
   return isEncodable(command) ? { ...options, unvalidated: encodeValue(command, 'command') } : options
-}
-
-/** Like `callQuery`, but turns any error into `Rejected`. */
-function callQueryOrReject(
-  name: string,
-  handler: Handler,
-  state: unknown,
-  input: unknown,
-  context: ReadContext,
-): unknown {
-  try {
-    return callQuery(name, handler, state, input, context)
-  } catch (error) {
-    throw rejectionOf(thrownOf(error), error)
-  }
-}
-
-/** Throws what the query throws, or an error if it is not synchronous. */
-export function callQuery(
-  name: string,
-  { run }: Handler,
-  state: unknown,
-  input: unknown,
-  context: ReadContext,
-): unknown {
-  const result = run(state, input, context)
-  if (!isThenable(result)) return result
-
-  return refusePromise(
-    result,
-    `the query ${name} returned a promise: read synchronously, with \`all()\` or \`get()\` in an ORM`,
-  )
 }

@@ -5,7 +5,6 @@ import type { Rejections } from '../agreement/rejections.ts'
 import type { Alarm } from '../alarm.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
-import type { Execution, SentCommand } from '../execution/execution.ts'
 import { asRejected, type LocalMember } from '../local-member.ts'
 import { CallStats } from '../monitoring/call-stats.ts'
 import type { Signals } from '../signals.ts'
@@ -13,6 +12,7 @@ import type { ReplicaState } from '../states.ts'
 import type { Transitions } from '../transitions.ts'
 import { commandRulesFor } from './command-rules.ts'
 import { checkCommandSize } from './command-size.ts'
+import { NumberedCommand, type Session } from './numbered-command.ts'
 import { forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
 import { Proposal } from './proposal.ts'
 import { Queue } from './queue.ts'
@@ -47,73 +47,6 @@ export interface ProposalOptions {
 /** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
 const inFlightMax = 5000
 const bytesInFlightMax = 32 * 1024 * 1024
-
-/**
- * The replicated state remembers the outcomes of a session's commands, and so recognizes a command that is sent again.
- */
-interface Session {
-  readonly number: number
-  lastSequence: number
-}
-
-/**
- * A `Proposal` is a caller's command, with its deadline and its promise. This class adds the sequence number that the
- * command gets when it is first sent. It keeps that number each time it is sent again, which is called an _attempt_.
- */
-class NumberedCommand implements SentCommand {
-  readonly proposal: Proposal
-  readonly session: number
-  readonly sequence: number
-  readonly rules: CommandRules
-  /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
-  execution: Execution | undefined
-  /** The size of its operation. */
-  bytes = 0
-  /** The failure of an earlier attempt whose outcome is unknown. If this is set, that attempt may still be applied. */
-  unknown: Unknown | undefined
-  /** Whether it will never be sent again. */
-  isRetired = false
-  private readonly proposer: Proposer
-
-  constructor(proposer: Proposer, proposal: Proposal, session: Session, rules: CommandRules) {
-    this.rules = rules
-    this.proposer = proposer
-    this.proposal = proposal
-    this.session = session.number
-    this.sequence = ++session.lastSequence
-  }
-
-  get caller(): Caller {
-    return this.proposal
-  }
-
-  get until(): number {
-    return this.proposal.until
-  }
-
-  get unvalidated(): string | undefined {
-    return this.proposal.unvalidated
-  }
-
-  /**
-   * Whether the command may have been applied, or may still be even if its caller gives up now. That is ruled out only
-   * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.
-   */
-  get mayBeApplied(): boolean {
-    return this.unknown !== undefined || this.execution?.isQueued(this) !== true
-  }
-
-  applied(outcome: Outcome | undefined): void {
-    this.proposer.applied(this, outcome)
-  }
-
-  /** The member calls this only for reads, but its interface for requests demands it of commands too. */
-  readable(): void {}
-
-  failed(failure: Failure): void {
-    this.proposer.failed(this, failure)
-  }
-}
 
 /**
  * Proposes commands so that each is applied at most once, however often it is retried. Each command has a sequence
@@ -153,7 +86,7 @@ export class Proposer {
   /** Why the last attempt to open a session has failed. */
   private openFailure: Rejected | undefined
   /** Whether any command has had an idempotency key. See `readTimeIfNeeded`. */
-  private hasKeys = false
+  private hasSeenKey = false
 
   constructor(parts: ProposerParts) {
     this.parts = parts
@@ -162,7 +95,10 @@ export class Proposer {
     this.alarm = parts.member.alarm(() => this.advance())
 
     const { state, signals } = parts
-    signals.applied.on(() => (this.appliedAt = undefined))
+    // This signal ends a batch.
+    signals.applied.on(() => {
+      this.appliedAt = undefined
+    })
     signals.opened.on(this.alarm.soon)
     signals.clockChecked.on(this.alarm.soon)
     state.changed.on(() => {
@@ -191,18 +127,11 @@ export class Proposer {
       const { refusal } = this.member
       if (refusal !== undefined) throw refusal
 
-      this.hasKeys ||= key !== undefined
+      this.hasSeenKey ||= key !== undefined
       const began = this.member.now()
       const text = encodeValue(command, 'command')
-      const proposal = new Proposal(
-        text,
-        began,
-        began + this.parts.timeout,
-        this.member.now,
-        this.stats,
-        resolve,
-        reject,
-      )
+      const until = began + this.parts.timeout
+      const proposal = new Proposal(text, began, until, this.member.now, this.stats, resolve, reject)
 
       if (key !== undefined) proposal.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? proposal.text) }
       proposal.unvalidated = unvalidated
@@ -223,10 +152,15 @@ export class Proposer {
     if (this.unsent.length === 0) return
 
     const { session } = this
-    if (session === undefined) this.openIfPossible()
-    else if (this.parts.state.allows.calls && this.readTimeIfNeeded()) this.member.enter(() => this.sendUnsent(session))
+    if (session === undefined) {
+      this.openIfPossible()
+    } else if (this.parts.state.allows.calls) {
+      const hasTime = this.readTimeIfNeeded()
+      if (hasTime) this.member.enter(() => this.sendUnsent(session))
+    }
     if (this.unsent.length === 0) return
 
+    // Some commands must keep waiting. Reject those that have timed out, and wake up when the next one does.
     this.rejectUnsent(this.member.now(), () => this.whyUnsent())
     this.alarm.at(this.unsent.first?.until ?? Infinity)
   }
@@ -240,7 +174,8 @@ export class Proposer {
    */
   private readTimeIfNeeded(): boolean {
     const { machine, clock } = this.parts
-    return (machine.version === 0 && !this.hasKeys) || clock.read()
+    const needsTime = machine.version !== 0 || this.hasSeenKey
+    return needsTime ? clock.read() : true
   }
 
   private whyUnsent(): Rejected {
@@ -311,8 +246,10 @@ export class Proposer {
     const { machine, isByzantine } = this.parts
     const { text, key, client } = proposal
     try {
-      if ((key ?? client) !== undefined && !machine.rules.keysAndClients) throw needsHigherLevel()
-      checkCommandSize(text, machine.rules.largeCommands && !isByzantine)
+      const hasKeyOrClient = key !== undefined || client !== undefined
+      if (hasKeyOrClient && !machine.rules.keysAndClients) throw needsHigherLevel()
+      const allowsLarge = machine.rules.largeCommands && !isByzantine
+      checkCommandSize(text, allowsLarge)
       return commandRulesFor(text, this.member.status.membership, machine.version)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
@@ -376,6 +313,7 @@ export class Proposer {
 
   /** Reports an error of `apply` as a rejection only once a majority agrees. Otherwise the outcome is unknown. */
   private async rejectOnceFinal(proposal: Proposal, thrown: Thrown): Promise<void> {
+    // A rejection by the leader, under `execution: 'leader'`, is in the log already, and needs no vote.
     const isFinal = thrown.isLogged === true || (await this.parts.rejections.isFinal(thrown, proposal.until))
     proposal.reject(isFinal ? rejectionOf(thrown) : unconfirmed(thrown))
   }
@@ -414,7 +352,10 @@ export class Proposer {
 
   /** Rejects the unsent commands whose timeout has passed at `time`. With Infinity, that is all of them. */
   private rejectUnsent(time: number, failure: () => Failure): void {
-    while (this.unsent.first !== undefined && this.unsent.first.until <= time) this.unsent.shift()?.reject(failure())
+    for (let oldest = this.unsent.first; oldest !== undefined && oldest.until <= time; oldest = this.unsent.first) {
+      this.unsent.shift()
+      oldest.reject(failure())
+    }
   }
 
   /** Fails all commands, because the member has stopped, perhaps without responding to them. */
@@ -429,6 +370,8 @@ export class Proposer {
 
 /** Whether the same operation may succeed at the next attempt. */
 function isRetryable({ detail }: Failure): boolean {
+  // The limit `queue` says only that the operation has waited for as long as the member allows. Its caller may have
+  // time left.
   if (detail.code === 'overloaded') return detail.limit === 'queue'
   return detail.code === 'timeout' || detail.code === 'no-leader'
 }

@@ -4,13 +4,17 @@ import { silent } from '../options.ts'
 import { Selections } from './selections.ts'
 
 // Checks what happens if the function that is passed to `read` is async or slow.
-// `selections.run(read, version, signal)` runs that function for one version of the machine.
 //
 // Tables change in place, so an async read of them is unsafe. A machine with only an `apply` function gets a warning
 // instead of an error, because existing programs may read this way.
 
 const schema = { rows: table<string, number>() }
 const immutable = { initial: () => 0, apply: () => 0 }
+
+// `selections.run` is told the version of the machine whose state is read. These are the default versions.
+const tablesVersion = 1
+const immutableVersion = 0
+const noSignal = undefined
 
 function selectionsOf(machine: ConstructorParameters<typeof MachineCode>[0]) {
   const host = { time: 0, now: () => host.time }
@@ -21,24 +25,28 @@ function selectionsOf(machine: ConstructorParameters<typeof MachineCode>[0]) {
 
 test('an async read of live tables is refused if the machine declares commands', () => {
   const { selections } = selectionsOf(collections(schema, { commands: {} }))
-  // Its own rejection must not go unhandled.
+  // The read also fails, with a SyntaxError. If that rejection went unhandled, it would fail the test run.
   const failingRead = async (): Promise<unknown> => JSON.parse('')
 
-  expect(() => selections.run(failingRead, 1, undefined)).toThrow('must not be async')
+  expect(() => selections.run(failingRead, tablesVersion, noSignal)).toThrow('must not be async')
 })
 
 test('an async read of live tables is logged once if the machine has an apply', async () => {
   const { selections, warnings } = selectionsOf(collections(schema, () => 0))
 
-  for (const result of [1, 2]) expect(await selections.run(async () => result, 1, undefined)).toBe(result)
+  const first = await selections.run(async () => 'first', tablesVersion, noSignal)
+  const second = await selections.run(async () => 'second', tablesVersion, noSignal)
 
+  expect(first).toBe('first')
+  expect(second).toBe('second')
   expect(warnings).toEqual([expect.stringContaining('must not be async')])
 })
 
 test('the signal ends the wait for an async read of an immutable state', async () => {
   const { selections, warnings } = selectionsOf(immutable)
   const controller = new AbortController()
-  const read = selections.run(async () => new Promise(() => undefined), 0, controller.signal)
+  const endlessRead = async (): Promise<unknown> => new Promise(() => undefined)
+  const read = selections.run(endlessRead, immutableVersion, controller.signal)
 
   controller.abort()
 
@@ -50,7 +58,7 @@ test('a read that blocks the member is logged', () => {
   const { selections, host, warnings } = selectionsOf(immutable)
 
   // Only the second read reaches the limit of one second.
-  for (const duration of [999, 1000]) selections.run(() => (host.time += duration), 0, undefined)
+  for (const duration of [999, 1000]) selections.run(() => (host.time += duration), immutableVersion, noSignal)
 
   expect(warnings).toEqual([expect.stringContaining('a read has blocked this member')])
 })

@@ -1,0 +1,61 @@
+/**
+ * Implements `Replicated.transferLeadership`.
+ *
+ * @module
+ */
+import { Rejected, Unknown, type Failure, type NodeId } from '../../core/index.ts'
+import { conditions, isHealthy } from '../../member/index.ts'
+import type { MachineMember } from '../local-member.ts'
+import { nameIn } from '../names.ts'
+import type { Replica } from '../replica.ts'
+
+/** How many election timeouts a transfer may take. The engine gives up after one, and an election may follow. */
+const electionTimeoutsMax = 5
+
+/** Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success. */
+export async function transferLeadership(
+  { local, member }: Replica,
+  to: NodeId | undefined,
+): Promise<Failure | undefined> {
+  const isDone = (): boolean => {
+    const { leader } = local.status
+    return to === undefined ? leader !== undefined && leader !== local.self : leader === to
+  }
+  // `refusal` is set once the member has stopped.
+  const { refusal } = local
+  if (refusal !== undefined) return refusal
+  if (isDone()) return undefined
+
+  const { leading, leader, membership } = local.status
+  if (!leading) {
+    const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameIn(leader)}`
+    return new Rejected(`only the leader can transfer leadership: ${advice}`, { code: 'no-leader' })
+  }
+  if (to !== undefined && !membership.voters.includes(to))
+    return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
+
+  // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
+  const hasBegun = await local.call<boolean>((settle) => settle(member.transfer(to)))
+  if (hasBegun === false) return new Rejected(whyNoSuccessor(member, to), { code: 'no-voters' })
+
+  const hasSucceeded = await local.waitFor(isDone, local.now() + electionTimeoutsMax * local.electionTimeout)
+  if (hasSucceeded) return undefined
+
+  const whyStopped = local.refusal?.message
+  return whyStopped === undefined
+    ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
+    : new Unknown(whyStopped, { code: 'stopping' })
+}
+
+/** Explains why the member has refused to begin a transfer of leadership. */
+function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
+  if (to === undefined) return 'no other voter can take over'
+
+  const problem = `member ${nameIn(to)} cannot take over`
+  const condition = health.view().members.find(({ id }) => id === to)?.condition
+  if (condition !== undefined && !isHealthy(condition))
+    return `${problem}, because it ${conditions[condition].text}: fix it first, or choose a healthy voter`
+
+  const reason = engine.faultModel.isByzantine ? ': with PBFT, only the next member in turn can' : ' now: try again'
+  return problem + reason
+}

@@ -1,0 +1,154 @@
+import { extraSumsKeeperOf, type ReplicatedMachine } from '../../machine/index.ts'
+import type { Alarm } from '../alarm.ts'
+import type { CatchUp } from '../catch-up.ts'
+import type { LocalMember } from '../local-member.ts'
+import type { ReplicaState } from '../states.ts'
+import type { Quarantine } from './quarantine.ts'
+import type { Reporter } from './reporter.ts'
+
+interface RequestsParts {
+  readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'submit'>
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
+  readonly quarantine: Pick<Quarantine, 'doubt'>
+  readonly reporter: Pick<Reporter, 'own' | 'catchUp'>
+  readonly catchUp: Pick<CatchUp, 'isComplete'>
+  readonly state: ReplicaState
+}
+
+/** The longest basic pause before a request. The time for computing a digest is added to it. */
+const pauseMaxMs = 1000
+/** How many characters of state are digested in a millisecond. An urgent digest is computed at full speed. */
+const digestedPerMs = { background: 250, urgent: 10_000 }
+/** A time infinitely long ago. A pause that began then is over, so the next request is due at once. */
+const longAgo = -Infinity
+
+/** Estimates how many milliseconds a digest takes, from the size of the state in this member's last one. */
+export function estimateDigestMs({ own }: Pick<Reporter, 'own'>, speed: 'background' | 'urgent'): number {
+  return (own?.length ?? 0) / digestedPerMs[speed]
+}
+
+/**
+ * Whether the peers report a digest when a `compare` note asks for one. A peer with an older release does not. It
+ * reports only at fixed counts of commands, and reports for other indexes would push its own out of the state.
+ */
+export function peersRespondToCompare(parts: {
+  readonly member: Pick<LocalMember, 'peersRespondTo'>
+  readonly machine: Pick<ReplicatedMachine, 'state'>
+}): boolean {
+  const { member, machine } = parts
+  // The rule is on once the whole cluster is upgraded. Until then, this depends on what each peer has announced.
+  return machine.state.rules.comparisonOnRequest || member.peersRespondTo('compare')
+}
+
+/**
+ * Decides when this member asks the cluster to compare its states. A request is a `compare` note in the log, to which
+ * each member responds with a _digest_, a checksum of its state at that index.
+ *
+ * The member keeps asking, with a pause before each request, until its current state is _settled_: a majority has taken
+ * part in a comparison of it. An idle cluster is therefore silent. `Comparison` judges the digests.
+ */
+export class ComparisonRequests {
+  private readonly parts: RequestsParts
+  private readonly alarm: Alarm
+  /** The number of commands in the settled state. While the state has that number, there is no need to ask. */
+  private settledCommands: number | undefined
+  /** When the pause before the next request began. Undefined if no pause is running. */
+  private pauseBeganAt: number | undefined
+  private isAsking = false
+
+  constructor(parts: RequestsParts) {
+    this.parts = parts
+    this.alarm = parts.member.alarm(() => this.askIfDue())
+  }
+
+  /** Checks whether a request is due, once the member has finished its current work. */
+  checkSoon(): void {
+    this.alarm.soon()
+  }
+
+  /** Like `checkSoon`, but does nothing during a pause or a request, since the end of either leads to a check. */
+  checkSoonIfIdle(): void {
+    if (this.pauseBeganAt === undefined && !this.isAsking) this.alarm.soon()
+  }
+
+  /** Lets the next request go out without a pause. */
+  skipPause(): void {
+    this.pauseBeganAt = longAgo
+  }
+
+  /** Makes the pause start over, unless `skipPause` was called. */
+  restartPause(): void {
+    if (this.pauseBeganAt !== longAgo) this.pauseBeganAt = undefined
+  }
+
+  /** Stops the requests for as long as the state has this number of commands. */
+  markSettled(commands: number): void {
+    this.settledCommands = commands
+  }
+
+  /** Makes this member ask for another comparison, even if its state has not changed. */
+  markUnsettled(): void {
+    this.settledCommands = undefined
+  }
+
+  /**
+   * Some storages update a checksum with each write, instead of reading all their data for a digest. This is true if
+   * that running checksum is missing. It starts again at a `compare` note with `resetsSum`.
+   */
+  private get lacksRunningSum(): boolean {
+    return extraSumsKeeperOf(this.parts.machine.state.storage)?.lacksRunningSum === true
+  }
+
+  private get needsComparison(): boolean {
+    const { machine, quarantine, state } = this.parts
+    const { commands, version, storage } = machine.state
+    // This member must ask by itself, because the notes of other members do not have `resetsSum`.
+    if (this.lacksRunningSum && peersRespondToCompare(this.parts)) return true
+    // In this state, the member serves no calls until a comparison has confirmed its data.
+    if (state.name === 'comparing') return true
+
+    // A state in memory is not compared before its first command. Until then it is rebuilt from the machine's
+    // definition at each start, and that definition may still change. A state in files persists from its first version.
+    const hasStateInFiles = storage.files !== undefined && version > 0
+    // A doubt about the state ends only with a comparison, even if the state is empty.
+    const hasState = commands > 0 || hasStateInFiles || quarantine.doubt !== undefined
+    return hasState && commands !== this.settledCommands
+  }
+
+  private askIfDue(): void {
+    const { member, machine, reporter, catchUp, state } = this.parts
+    if (this.isAsking) return
+    if (!catchUp.isComplete || !this.needsComparison) {
+      this.pauseBeganAt = undefined
+      return
+    }
+
+    const now = member.now()
+    this.pauseBeganAt ??= now
+
+    // A new request would discard the digest in progress.
+    if (machine.digests.isComputing) return
+
+    // The request of a member that serves no calls is urgent.
+    const digestMs = estimateDigestMs(reporter, state.allows.calls ? 'background' : 'urgent')
+    const pauseMs = Math.min(pauseMaxMs, member.electionTimeout) + digestMs
+    // Followers pause twice as long, so usually only the leader asks.
+    const due = this.pauseBeganAt + (member.status.leading ? pauseMs : 2 * pauseMs)
+    if (now >= due) void this.ask()
+    else this.alarm.at(due)
+  }
+
+  private async ask(): Promise<void> {
+    const { member, reporter, state } = this.parts
+    this.isAsking = true
+    this.pauseBeganAt = undefined
+
+    // Catch up first, because the rest of the log may already contain the comparison that this member needs.
+    const hasCaughtUp = await reporter.catchUp()
+    if (hasCaughtUp && this.needsComparison && peersRespondToCompare(this.parts))
+      await member.submit({ type: 'compare', resetsSum: this.lacksRunningSum, isUrgent: !state.allows.calls })
+
+    this.isAsking = false
+    this.alarm.soon()
+  }
+}

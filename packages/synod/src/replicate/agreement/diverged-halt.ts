@@ -1,0 +1,125 @@
+import type { Index } from '../../core/index.ts'
+import type { ReplicatedMachine } from '../../machine/index.ts'
+import type { LocalMember } from '../local-member.ts'
+import { peersRespondToCompare } from './comparison-requests.ts'
+import type { Hints } from './hints.ts'
+import type { OutcomeGuard } from './outcome-guard.ts'
+import type { Quarantine } from './quarantine.ts'
+import type { Difference, Tally } from './tally.ts'
+
+interface DivergedHaltParts {
+  readonly member: Pick<LocalMember, 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now'>
+  readonly machine: Pick<ReplicatedMachine, 'state' | 'hasSaved'>
+  readonly guard: Pick<OutcomeGuard, 'awaitsVerdict' | 'discardReports'>
+  readonly quarantine: Quarantine
+  readonly hints: Pick<Hints, 'text'>
+}
+
+/** How long a member may put off its halt to wait for its own report, or for a vote on a command. */
+const delayMaxMs = 3000
+
+const replayRemedy =
+  'This member had another state there before it restarted: start it with the previous code and Synod release. If ' +
+  'neither has changed, use `repairFromPeers`, or `backupFromDirectory` if no majority is intact'
+const rollbackRemedy =
+  'This member has served no calls since it started, and has not saved that state: start it with the previous code. If ' +
+  'the code has not changed, use `repairFromPeers`'
+
+/**
+ * Halts a member that has diverged from its peers. It decides when to halt, and whether the member may then simply be
+ * restarted (`quarantine.halt`) or needs a repair first (`quarantine.haltUntilRepaired`).
+ *
+ * Members put checksums of their states into the log, as _reports_. From those, `Comparison` finds a `Difference`: a
+ * majority has another state (`outvoted`), or no state has a majority (`split`). A `Tally` says which reports agree
+ * with the checksum that this process has computed. It is undefined if the process has not computed one yet.
+ */
+export class DivergedHalt {
+  private readonly parts: DivergedHaltParts
+  /** When this member first found a `Difference`. */
+  private differsSince: number | undefined
+  /** The newest comparison that ended in a split, and when this member learned of it. */
+  private split: { readonly index: Index; readonly since: number } | undefined
+
+  constructor(parts: DivergedHaltParts) {
+    this.parts = parts
+  }
+
+  /** Whether the member must keep running for now, although it differs. */
+  mustWait({ type, index }: Difference, tally: Tally | undefined): boolean {
+    const { member, guard, quarantine } = this.parts
+    const now = member.now()
+    this.differsSince ??= now
+
+    // In a split, every member halts. The peers must first learn from a heartbeat that the last report is committed.
+    const stopsAll = type === 'split' && peersRespondToCompare(this.parts)
+    if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
+
+    // Only this member's own report in the log makes the peers prepare a snapshot for its repair.
+    const isOutvotedBeforeReporting =
+      tally !== undefined && tally.logged === undefined && 2 * tally.different.length > tally.voters
+    const awaitsOwnReport =
+      isOutvotedBeforeReporting && quarantine.doubt !== 'repairing' && peersRespondToCompare(this.parts)
+
+    // The members may also be voting on a command at which `apply` has thrown. If that command is the cause of the
+    // difference, the verdict identifies it, and a restart is enough to repair the state.
+    return (awaitsOwnReport || guard.awaitsVerdict) && now < this.differsSince + delayMaxMs
+  }
+
+  /**
+   * Returns when this member first saw the split at `index`. The wait starts over for each new comparison, because a
+   * peer judges only the newest one in which it takes part.
+   */
+  private splitSince(index: Index, now: number): number {
+    if (this.split?.index !== index) this.split = { index, since: now }
+    return this.split.since
+  }
+
+  /**
+   * Halts the member, which usually needs a repair afterward. But the wrong state may be due only to the code with
+   * which the member was last started. There are two signs of that:
+   *
+   * - The member's checksum differs from the report that it logged for the same index before its restart.
+   * - The member was outvoted while `isUnproven`, that is, before it served any call.
+   *
+   * If such a state has not reached the disk, the member may be restarted with the previous code, and compared again.
+   */
+  haltForDifference(difference: Difference, tally: Tally | undefined, isUnproven: boolean): void {
+    const { member, machine, guard, quarantine, hints } = this.parts
+    const message = differenceMessage(difference) + hints.text()
+
+    const hasChangedInRestart = tally?.logged === 'different'
+    const hasNeverServed = isUnproven && difference.type === 'outvoted' && quarantine.doubt !== 'repairing'
+    const mayBeDueToNewCode = hasChangedInRestart || hasNeverServed
+    if (machine.hasSaved || !mayBeDueToNewCode) return quarantine.haltUntilRepaired({ code: 'diverged', message })
+
+    // With the second sign, the report in the log may describe the wrong state, and the next start must ignore it.
+    if (!hasChangedInRestart) guard.discardReports(member.applied)
+    // After its restart, the member serves no calls until a majority confirms its state.
+    quarantine.suspect()
+    const remedy = hasChangedInRestart ? replayRemedy : rollbackRemedy
+    quarantine.halt({ code: 'diverged', message: `${message}. ${remedy}` })
+  }
+
+  /**
+   * Halts because this member has applied a command that must be rejected, or the reverse. If the wrong state is
+   * already on disk (`isSaved`), the member cannot start again without a repair.
+   */
+  haltForWrongOutcome(why: string, isSaved: boolean): void {
+    const { quarantine, hints } = this.parts
+    const reason = { code: 'diverged', message: why + hints.text() } as const
+
+    if (isSaved) quarantine.haltUntilRepaired(reason)
+    else quarantine.halt(reason)
+  }
+}
+
+function differenceMessage({ type, index }: Difference): string {
+  const finding =
+    type === 'outvoted'
+      ? `its state at index ${index} differs from the majority’s`
+      : `no majority of the members has the same state at index ${index}`
+  return (
+    `${finding}: check that \`apply\` is deterministic, leaves old states unchanged, and treats the commands in the ` +
+    'log as its previous version did'
+  )
+}

@@ -1,0 +1,54 @@
+import { faultModels } from '../../assembly/names/index.ts'
+import { isError, present } from '../../core/index.ts'
+import { addressIn } from '../../member/index.ts'
+import type { peerTls } from '../../runtime/tls/peer-tls.ts'
+import { askForIntroduction } from '../../runtime/index.ts'
+import type { StoppedMember } from '../backup/stopped-member.ts'
+import { nameIn } from '../names.ts'
+
+// The check that `repairFromPeers` makes before it changes anything in the member's directory.
+
+const responseTimeoutMs = 5000
+
+/**
+ * Throws unless enough other voters are running to form a quorum. A member does not vote while it is being repaired, so
+ * without such a quorum its repair could never finish.
+ */
+export async function checkQuorum(
+  { self, cluster, protocol }: StoppedMember,
+  urls: Readonly<Record<string, string>>,
+  tls: ReturnType<typeof peerTls> | undefined,
+): Promise<void> {
+  // Ask each other member for its _introduction_: its cluster, its membership, and how much of the log it has decided.
+  const others = Object.entries(urls).filter(([name]) => name !== nameIn(self))
+  const responses = await Promise.all(
+    others.map(async ([name, url]) => {
+      const address = present(addressIn(url), 'the options have valid addresses')
+      const response = await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error)
+      return { name, response }
+    }),
+  )
+
+  // An address at which another cluster responds does not count.
+  const running = responses.flatMap(({ name, response }) =>
+    isError(response) || response.cluster !== cluster ? [] : { name, ...response },
+  )
+
+  // The member that has decided the most entries knows the newest membership.
+  const mostRecent = running.toSorted((a, b) => b.decided - a.decided)[0]
+  const voters = mostRecent?.membership.voters.map(nameIn) ?? []
+  const runningVoters = running.filter(({ name }) => voters.includes(name))
+
+  // With up to f Byzantine voters, a quorum is more than (voters + f) / 2. `witnesses` returns f + 1. For the other
+  // engines f is 0, which gives a plain majority.
+  const faultyMax = faultModels[protocol].witnesses(voters.length) - 1
+  if (2 * runningVoters.length > voters.length + faultyMax) return
+
+  const failures = responses.flatMap(({ name, response }) =>
+    isError(response) ? `; ${name}: ${response.message}` : [],
+  )
+  throw new Error(
+    `a repair needs a quorum of voters besides ${nameIn(self)} to be running and listed in \`members\`${failures.join('')}. ` +
+      'Nothing was changed. If no quorum is intact, choose one member’s state with `backupFromDirectory`',
+  )
+}

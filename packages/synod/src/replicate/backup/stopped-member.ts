@@ -1,0 +1,40 @@
+import { copyFile, mkdir, readdir } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { isEngineName, type EngineName } from '../../assembly/names/index.ts'
+import { isError } from '../../core/index.ts'
+import { Directory, type Identity } from '../../member/index.ts'
+import { nativeChecksum, ReadOnlyDisk } from '../../runtime/index.ts'
+
+// Reads the data directory of a member that is not running, for a recovery or a repair.
+
+/** The identity that is recorded in a member's directory. `protocol` is its consensus engine. */
+export type StoppedMember = Identity & { readonly protocol: EngineName }
+
+/**
+ * A recovery must not change the member's directory. The machine's storage writes to its files during the replay, so
+ * the replay works on copies. Files that match this pattern do not belong to the storage, and need not be copied.
+ */
+const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
+
+/** Reads the identity of the member that owns a data directory. Throws if there is none. */
+export async function memberIn(data: string): Promise<StoppedMember> {
+  const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
+  const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
+  if (isError(identity)) throw identity
+  if (identity === undefined || !isEngineName(identity.protocol))
+    throw new TypeError(`data: ${data} is not the directory of a member: it needs the files "identity" and "journal-…"`)
+  return { ...identity, protocol: identity.protocol }
+}
+
+/** Copies the files that may belong to the machine's storage. Skips `except`, which is the scratch directory. */
+export async function copyStorageFiles(from: string, to: string, except: string): Promise<void> {
+  await mkdir(to)
+  for (const entry of await readdir(from, { withFileTypes: true })) {
+    const source = resolve(from, entry.name)
+    const target = join(to, entry.name)
+    if (notStorageFile.test(entry.name) || source === except) continue
+
+    if (entry.isDirectory()) await copyStorageFiles(source, target, except)
+    else await copyFile(source, target)
+  }
+}

@@ -1,0 +1,81 @@
+import type { Caller, Failure, Unknown } from '../../core/index.ts'
+import type { CommandRules, Outcome } from '../../machine/index.ts'
+import type { Execution, SentCommand } from '../execution/execution.ts'
+import type { Proposal } from './proposal.ts'
+
+// What the `Proposer` knows about a command from when it first sends it, until the command has a result.
+
+/**
+ * The replicated state remembers the outcomes of a session's commands, and so recognizes a command that is sent again.
+ */
+export interface Session {
+  readonly number: number
+  lastSequence: number
+}
+
+/** Receives the result of each attempt. The `Proposer` implements this. */
+interface AttemptListener {
+  applied(numbered: NumberedCommand, outcome: Outcome | undefined): void
+  failed(numbered: NumberedCommand, failure: Failure): void
+}
+
+/**
+ * A `Proposal` is a caller's command, with its deadline and its promise. This class adds the sequence number that the
+ * command gets when it is first sent. It keeps that number each time it is sent again, which is called an _attempt_.
+ */
+export class NumberedCommand implements SentCommand {
+  readonly proposal: Proposal
+  readonly session: number
+  readonly sequence: number
+  readonly rules: CommandRules
+  /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
+  execution: Execution | undefined
+  /** The size of its operation. */
+  bytes = 0
+  /** The failure of an earlier attempt whose outcome is unknown. If this is set, that attempt may still be applied. */
+  unknown: Unknown | undefined
+  /** Whether it will never be sent again. */
+  isRetired = false
+  private readonly proposer: AttemptListener
+
+  /** Takes the session's next sequence number. */
+  constructor(proposer: AttemptListener, proposal: Proposal, session: Session, rules: CommandRules) {
+    this.rules = rules
+    this.proposer = proposer
+    this.proposal = proposal
+    this.session = session.number
+    session.lastSequence++
+    this.sequence = session.lastSequence
+  }
+
+  get caller(): Caller {
+    return this.proposal
+  }
+
+  get until(): number {
+    return this.proposal.until
+  }
+
+  get unvalidated(): string | undefined {
+    return this.proposal.unvalidated
+  }
+
+  /**
+   * Whether the command may have been applied, or may still be even if its caller gives up now. That is ruled out only
+   * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.
+   */
+  get mayBeApplied(): boolean {
+    return this.unknown !== undefined || this.execution?.isQueued(this) !== true
+  }
+
+  applied(outcome: Outcome | undefined): void {
+    this.proposer.applied(this, outcome)
+  }
+
+  /** The member calls this only for reads, but its interface for requests demands it of commands too. */
+  readable(): void {}
+
+  failed(failure: Failure): void {
+    this.proposer.failed(this, failure)
+  }
+}

@@ -1,0 +1,105 @@
+import { Writer, type Halt, type Term } from '../core/index.ts'
+import { writeOperation, type MachineContext, type ReplicatedMachine } from '../machine/index.ts'
+import type { MemberHooks } from '../member/index.ts'
+import type { OutcomeGuard } from './agreement/outcome-guard.ts'
+import type { Quarantine } from './agreement/quarantine.ts'
+import { lineageOf } from './lineage.ts'
+import type { ReplicaParts } from './replica-parts.ts'
+import type { Signals } from './signals.ts'
+import type { ReplicaState } from './states.ts'
+
+// The callbacks through which a _member_, which handles the log, the disk and the peers, reaches the replica around it.
+// The member calls them while it handles an event, so they must not call it back.
+
+/** The parts that run inside the member. */
+export interface InnerParts {
+  /** Remembers across restarts that the state is wrong, or may be. */
+  readonly quarantine: Quarantine
+  /** Checks that a command is applied or rejected alike on every member, and again when a restart replays it. */
+  readonly guard: OutcomeGuard
+  readonly machine: ReplicatedMachine
+}
+
+/** What the member needs of the replica around it. */
+export interface OuterParts {
+  readonly signals: Signals
+  readonly state: ReplicaState
+  /** Whether this member has calls in flight that it has forwarded to the leader to run. They bypass its own queue. */
+  readonly hasForwardedCalls: () => boolean
+}
+
+const nothing = (): void => undefined
+/**
+ * The member reports an operation's outcome to its context. This context is for the `inputs` operation, for which
+ * nobody waits, so it ignores all reports.
+ */
+const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
+
+/** Returns the member's callbacks. Most of them only emit a signal. */
+export function hooksOf(
+  { host, settings, isRestored = false }: ReplicaParts,
+  { signals, state, hasForwardedCalls }: OuterParts,
+  inner: InnerParts,
+  term: () => Term,
+): MemberHooks<MachineContext> {
+  // `preface` reuses this writer for every entry.
+  const out = new Writer(128)
+
+  return {
+    prepare: (done) => loadEarlierFindings(inner, done),
+    opened: () => signals.opened.emit(),
+    decided: (index, command) => signals.decided.emit({ index, command }),
+    received: (from, bytes) => signals.received.emit({ from, bytes }),
+    hasRequests: hasForwardedCalls,
+    proposing: () => signals.proposing.emit(),
+    flushed: () => signals.ticked.emit(),
+    // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
+    isDiverged: () => state.isDoubted,
+    defersSaving: () => !state.allows.saving,
+    lastCommandIndex: () => inner.machine.lastCommandIndex,
+    callerOf: (context) => context.caller,
+    // The member begins each log entry with the operation that `preface` returns. This `inputs` operation gives the
+    // entry's commands their time and random seed. After a restore from a backup, it also carries a _lineage_, which
+    // names the cluster's new history.
+    preface: () => {
+      const { rules } = inner.machine.state
+      const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
+
+      out.reset()
+      writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
+      // `control` is the writer's buffer.
+      return { operation: out.control.subarray(0, out.length), context: inputsContext }
+    },
+  }
+}
+
+/**
+ * Before the member opens its journal, reads what it had found out before this start: whether its state may be wrong
+ * (the quarantine), and which outcomes its commands had (the guard).
+ *
+ * Calls `done` with a `Halt` if the member must not start. Otherwise `isSetAside` says whether the state is missing on
+ * purpose: a repair has moved a wrong state away, and the member must fetch a new one from its peers.
+ */
+function loadEarlierFindings(
+  { quarantine, guard, machine }: InnerParts,
+  done: (outcome: { readonly isSetAside: boolean } | Halt) => void,
+): void {
+  quarantine.load((result) => {
+    // The result is either a `Halt`, or the names of all files in the member's directory.
+    const isHalt = 'code' in result
+    if (isHalt) return done(result)
+    const fileNames = result
+
+    // A storage with its own files, such as SQLite, reports its state in `stored`. Any other state is in snapshot
+    // files.
+    const hasState = (machine.stored?.index ?? 0) > 0 || fileNames.some((name) => /^snapshot-\d/.test(name))
+
+    guard.load((failure) => {
+      if (failure !== undefined) return done(failure)
+
+      // A storage with its own files has loaded its state already. Tell the guard how many commands that includes.
+      if (machine.stored !== undefined) guard.snapshotAt(machine.state.commands)
+      done({ isSetAside: quarantine.doubt === 'repairing' && !hasState })
+    })
+  })
+}

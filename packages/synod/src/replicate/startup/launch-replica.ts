@@ -1,0 +1,125 @@
+import crypto from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
+import { setImmediate as nextTick } from 'node:timers/promises'
+import { getHeapStatistics } from 'node:v8'
+import { isError } from '../../core/index.ts'
+import { defaultEngine } from '../../assembly/names/index.ts'
+import type { DiskError, Halt } from '../../core/index.ts'
+import { MachineCode } from '../../machine/index.ts'
+import { defaultMemberOptions, type MemberOptions } from '../../member/index.ts'
+import { dataDirectories, launchMember } from '../../runtime/index.ts'
+import type { LaunchedMember } from '../../runtime/index.ts'
+import { wrapPlatform } from '../ambient/platform-wrappers.ts'
+import { batchVerifier } from '../clients/vouched/statements.ts'
+import { identify } from '../identity.ts'
+import { checkKind, markKind } from '../kind-marker.ts'
+import { restoredMarker } from '../lineage.ts'
+import type { ReplicateOptions } from '../options.ts'
+import { processHost } from '../process-host.ts'
+import { Replica } from '../replica.ts'
+import { keysOfMember } from '../signing.ts'
+import type { ParsedOptions } from './parsed-options.ts'
+
+// Connects a `Replica` to a real process. `launchMember` opens the directory and the port for any kind of member. This
+// file gives it the callbacks that identify the member and build the replica from the options of `replicate`.
+
+/** Opens the data directory and the port for peers, and builds the replica. */
+export async function launchReplica<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+  { urls, listen, clients, log, keys, tls }: ParsedOptions,
+  onHalt: (reason: Halt) => void,
+): Promise<LaunchedMember<Replica>> {
+  const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
+  const machineCode = new MachineCode(options.machine)
+  // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
+  let replica: Replica | undefined
+
+  return launchMember({
+    directory: data,
+    listen,
+    // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
+    given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
+    tls,
+    log,
+    onHalt: (reason) => {
+      replica?.halted(reason)
+      onHalt(reason)
+    },
+    electionTimeout,
+    identify: async (ports) => {
+      const { join = false, signing } = options
+      return identify({ node, data, engine, join, urls, publicKeys: signing?.publicKeys, tls }, ports)
+    },
+    keys: ({ self }) => keys && keysOfMember(keys, node, self),
+    release: () => replica?.machine.close(),
+    assemble: async (parts, enter) => {
+      const fileNames = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
+      if (isError(fileNames)) throw fileNames
+      // A directory records which kind of machine it holds, such as `sqlite`. `markKind` below writes that record.
+      checkKind(data, fileNames, machineCode)
+
+      // While a command runs, the clock and the random functions must return the same values on every member.
+      wrapPlatform({ crypto, syncBuiltinESMExports })
+      replica = new Replica({
+        ...parts,
+        engine,
+        code: machineCode,
+        loadsInSteps: true,
+        verifyBatch: batchVerifier(parts.settings.cluster),
+        directory: dataDirectories.nativePath(data),
+        markKind: (kind) => markKind(parts.ports, kind),
+        isRestored: fileNames.includes(restoredMarker),
+        host: processHost(enter),
+        ...unchangedOptions(options),
+        log,
+        timeout,
+        settings: {
+          ...parts.settings,
+          leaderPriority: options.leaderPriority ?? 0,
+          acceptRevertedMajority: options.acceptRevertedMajority ?? false,
+          // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of
+          // non-voting members.
+          changes: { patience: timeout, learners: 16 },
+          snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
+        },
+        description: {
+          name: node,
+          clientUrls: clients === undefined ? [] : [clients.url],
+          peerUrls: [urls[node] ?? ''],
+        },
+      })
+
+      // Load the saved timers and idempotency keys in steps, so that the event loop is not blocked.
+      while (replica.machine.loadMore()) await nextTick()
+      return replica
+    },
+  })
+}
+
+/** The options that a replica takes as they are. */
+type UnchangedOptions = Pick<
+  Replica['parts'],
+  'perform' | 'concurrentEffects' | 'effectTimeout' | 'keyRetention' | 'holdUpgrade'
+>
+
+function unchangedOptions(options: UnchangedOptions): UnchangedOptions {
+  const { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade } = options
+  return { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade }
+}
+
+/**
+ * Returns the settings for snapshots. `entries` is the option `snapshotEntries`: the log entries between two of them.
+ */
+function snapshotLimits(entries: number): Partial<MemberOptions['snapshots']> {
+  return {
+    entries,
+    // How many entries stay in the log after a snapshot.
+    keepEntries: Math.min(defaultMemberOptions.snapshots.keepEntries, entries),
+    // Also take a snapshot once a restart would need this many milliseconds to replay the log.
+    replayTime: 5000,
+    // The size of the largest snapshot that a PBFT member fetches. The machine's `restore` receives the whole state at
+    // once, so the state must fit in the heap. A snapshot is JSON, which may be several times larger than the state
+    // that it describes. So allow four times the heap, and 1 GiB more.
+    fetchBytesMax: 4 * getHeapStatistics().heap_size_limit + 2 ** 30,
+  }
+}

@@ -1,0 +1,40 @@
+import type { Logger } from '../../core/index.ts'
+import type { PeerTls, SigningKeys } from '../../runtime/index.ts'
+import { guardedLogger } from '../../runtime/guarded-logger.ts'
+import { certificatesIn, type Addresses } from '../../runtime/member-addresses.ts'
+import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
+import { peerTls } from '../../runtime/tls/peer-tls.ts'
+import { checkClients } from '../clients/options.ts'
+import { checkOptions } from '../check-options.ts'
+import { silent, type ReplicateOptions } from '../options.ts'
+import { readKeys } from '../signing.ts'
+
+// The first step of `replicate`: turning the user's options into addresses, keys and certificates.
+
+/** The options, with their addresses, keys and certificates parsed. */
+export interface ParsedOptions extends Addresses {
+  readonly clients: ReturnType<typeof checkClients> | undefined
+  readonly log: Logger
+  readonly keys: SigningKeys | undefined
+  readonly credentials: OwnCredentials | undefined
+  readonly tls: PeerTls | undefined
+}
+
+/** Validates and parses the options. Throws a `TypeError` that says what to change. */
+export function parseOptions<State, Command, Result, Piece, Effect>(
+  options: ReplicateOptions<State, Command, Result, Piece, Effect>,
+): ParsedOptions {
+  const addresses = checkOptions(options)
+  const log = guardedLogger(options.log ?? silent)
+  const certificates = certificatesIn(options)
+  const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)
+
+  return {
+    ...addresses,
+    clients: options.clients === undefined ? undefined : checkClients(options.clients, options),
+    log,
+    keys: options.signing === undefined ? undefined : readKeys(options.signing, options.node),
+    credentials,
+    tls: credentials && peerTls(credentials, Object.keys(options.members)),
+  }
+}

@@ -1,0 +1,37 @@
+import type { Halt, Logger } from '../../core/index.ts'
+import { keepState } from '../agreement/kept-state.ts'
+import type { Replica } from '../replica.ts'
+
+// Cleans up after a member that _halts_: it stops by itself, for example after a disk failure or a divergence.
+
+/** Waits until the member stops. If it has halted by itself, releases its resources and reports the reason. */
+export async function supervise(
+  replica: Replica,
+  halted: Promise<Halt>,
+  data: string,
+  close: () => Promise<void>,
+): Promise<void> {
+  const reason = await Promise.race([halted, replica.closed])
+  const wasClosedByUser = reason === undefined
+  if (wasClosedByUser) return
+
+  await keepDivergedState(replica, data, replica.parts.log)
+  await close()
+  replica.stopped(reason)
+}
+
+/**
+ * If the member has halted because its state differs from the majority's, saves that state for inspection. Replaying
+ * the log might not reproduce it.
+ */
+async function keepDivergedState({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
+  // Only a state that was found to be wrong needs an inspection.
+  if (!quarantine.hasHaltedForRepair) return
+  const isBetweenEntries = !machine.hasHalted && member.state.allows.saving
+  if (!isBetweenEntries)
+    return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
+
+  await keepState(data, member.applied, machine).catch((error: unknown) =>
+    log.error('cannot keep the diverged state for inspection', { error }),
+  )
+}

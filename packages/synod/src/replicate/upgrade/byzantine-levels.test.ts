@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { adder, encoded, FilteredLog, votersWith } from '../../../test/fixtures/replicate/filtered-log.ts'
+import { bytesAt } from '../../../test/fixtures/replicate/standalone-machine.ts'
+import { MachineCode } from '../../machine/index.ts'
+import { featuresOf } from './features.ts'
+import { versionsFeature } from './versions.ts'
+
+// The cluster's _level_ says which of Synod's formats and rules are in force. Raising it finalizes an upgrade of Synod,
+// and needs the support of all voters and the consent of most. The `ByzantineFilter` skips any other raise.
+
+const machineCode = new MachineCode(adder)
+const otherSettings = { versions: [0], runtime: 'Node.js', keyRetention: 1 }
+
+// The features that four kinds of voter publish:
+
+/** Supports level 2, and consents to it. */
+const upgraded = featuresOf(machineCode, { ...otherSettings, consentedLevel: 2 })
+/** Supports level 2, but its operator withholds consent. */
+const holding = featuresOf(machineCode, { ...otherSettings, consentedLevel: 0 })
+/** Runs an earlier release, which supports only level 0. */
+const supportsLevel0 = ['strict', versionsFeature([0])]
+/** Runs the early build that supports level 1, and does not name its level among its features. */
+const supportsLevel1 = upgraded.filter((feature) => !feature.includes('level'))
+
+/** Returns the level after a raise from level 0. The voters a to d are `upgraded`, except for those in `others`. */
+function levelAfterRaiseTo(level: number, others: Record<string, string[]>): number {
+  const log = new FilteredLog()
+  log.membership = votersWith({ a: upgraded, b: upgraded, c: upgraded, d: upgraded, ...others })
+
+  log.append('a', encoded({ type: 'raise', level }))
+  return log.machine.state.level
+}
+
+test.each([1, 2])('a Byzantine member cannot finalize level %i while two of four voters hold it', (level) => {
+  expect(levelAfterRaiseTo(level, { c: holding, d: holding })).toBe(0)
+  expect(levelAfterRaiseTo(level, { d: holding })).toBe(level)
+})
+
+test.each([1, 2])('a Byzantine member cannot finalize level %i after a voter’s rollback to level 0', (level) => {
+  expect(levelAfterRaiseTo(level, { d: supportsLevel0 })).toBe(0)
+})
+
+test('a Byzantine member cannot raise the level beyond what a voter supports', () => {
+  expect(levelAfterRaiseTo(1, { d: supportsLevel1 })).toBe(1)
+  expect(levelAfterRaiseTo(2, { d: supportsLevel1 })).toBe(0)
+})
+
+test('a Byzantine member cannot halt the others with a level that none of them knows', () => {
+  const log = new FilteredLog()
+  log.membership = votersWith({ a: upgraded, b: upgraded, c: upgraded, d: ['level:99', ...upgraded] })
+
+  // Only the encoding of level 2 can express a higher level, so the cluster must get there first.
+  log.append('d', encoded({ type: 'raise', level: 2 }))
+
+  expect(log.append('d', bytesAt(2, { type: 'raise', level: 99 }))).toBe('skipped')
+})

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest'
+import {
+  HitCounterCluster,
+  SigningKeys,
+  type CounterMember,
+  type CounterOptions,
+} from '../fixtures/replicate/hit-counter-cluster.ts'
+
+// `replicate` with the PBFT engine, on real disks and sockets. No single member is trusted, so a change of the
+// membership takes effect only once a quorum has asked for it. `among` names a cluster's members, one letter each.
+
+test('four PBFT members count together, also while one is down, and add a fifth by consent', async () => {
+  const cluster = await HitCounterCluster.create()
+  const keys = new SigningKeys('abcde')
+  const start = async (name: string, more: Partial<CounterOptions> & { among?: string } = {}): Promise<CounterMember> =>
+    cluster.start(name, { among: 'abcd', engine: 'pbft', signing: keys.signingOf(name), ...more })
+  const [a, b, c, d] = await Promise.all([start('a'), start('b'), start('c'), start('d')])
+
+  expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
+
+  // Commands continue while d is down, and d catches up afterward.
+  await d.close()
+  expect(await b.propose({ add: 1 })).toEqual({ hits: 2 })
+  const restartedD = await start('d')
+  expect(await restartedD.read()).toEqual({ hits: 2 })
+
+  // A new member needs a key of its own.
+  const address = cluster.addressOf('e')
+  await expect(a.addMember('e', address)).rejects.toThrow('publicKey: pbft requires')
+  const addingWithKeyOfB = a.addMember('e', address, { publicKey: keys.publicKeyOf('b') })
+  await expect(addingWithKeyOfB).rejects.toThrow('another member already uses this key')
+
+  // A quorum adds member e.
+  const publicKey = keys.publicKeyOf('e')
+  await Promise.all([a, b, c].map(async (member) => member.addMember('e', address, { publicKey })))
+  const e = await start('e', { among: 'abcde', join: true })
+  expect(await e.read()).toEqual({ hits: 2 })
+
+  // It restarts only with the key with which it was added.
+  await e.close()
+  const otherKeys = new SigningKeys('abcde')
+  const startingWithOtherKey = start('e', { among: 'abcde', signing: otherKeys.signingOf('e') })
+  await expect(startingWithOtherKey).rejects.toThrow('added with a different key')
+  const restartedE = await start('e', { among: 'abcde' })
+  expect(await restartedE.read()).toEqual({ hits: 2 })
+})
+
+test('a quorum of PBFT members can remove a member, but one alone cannot', async () => {
+  const cluster = await HitCounterCluster.create()
+  const keys = new SigningKeys('abcde')
+  const start = async (name: string, { timeout = 60_000 } = {}): Promise<CounterMember> =>
+    cluster.start(name, { among: 'abcde', engine: 'pbft', signing: keys.signingOf(name), timeout })
+  // Only e, whose call must time out, gets a short timeout. On a busy machine, any call could exceed that.
+  const [e, a, b, c, d] = await Promise.all([
+    start('e', { timeout: 2000 }),
+    start('a'),
+    start('b'),
+    start('c'),
+    start('d'),
+  ])
+  await a.propose({ add: 1 })
+  await expect.poll(async () => e.read()).toEqual({ hits: 1 })
+
+  // Only e asks to remove d, so its call times out. Then the four others ask to remove e.
+  await expect(e.removeMember('d')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
+  await Promise.all([a, b, c, d].map(async (member) => member.removeMember('e')))
+
+  const voters = a.members.filter(({ votes }) => votes).map(({ name }) => name)
+  expect(voters).toContain('d')
+  expect(voters).not.toContain('e')
+
+  // A request to remove an unknown member fails without waiting for a quorum.
+  await expect(b.removeMember('x')).rejects.toMatchObject({ detail: { code: 'unknown-member' } })
+})
