@@ -2,12 +2,11 @@ import { expect, test } from 'vitest'
 import { OneNode } from '../fixtures/one-node.ts'
 import { NodeHome } from './replay-home.ts'
 import { Replay } from './replay.ts'
-import { Bindings } from './transcript.ts'
 import type { Line } from './transcript.ts'
 
 // Goal: the replay of etcd's transcripts never counts a wrong response as correct or as not yet implemented. Method:
 // made-up lines that are known not to match the API. A line is a request with its expected response, in which `$any`
-// matches anything. Any other placeholder, such as `$id1`, is bound to the first value that it meets.
+// matches anything.
 
 const put: Line = { op: 'KV/Put', request: { key: 'YQ==' }, response: { header: '$any' } }
 const putWithWrongRevision: Line = { ...put, response: { header: { revision: '77' } } }
@@ -31,21 +30,19 @@ async function outcomes(lines: readonly Line[]): Promise<string[]> {
 }
 
 test('a response that differs fails, and the difference is reported', async () => {
-  const [first, second, third] = await outcomes([
-    put,
-    putWithWrongRevision,
-    {
-      op: 'KV/Put',
-      request: { key: '' },
-      response: { error: { code: 5, message: 'etcdserver: key is not provided' } },
-    },
-  ])
+  const emptyKeyWithWrongCode: Line = {
+    op: 'KV/Put',
+    request: { key: '' },
+    response: { error: { code: 5, message: 'etcdserver: key is not provided' } },
+  }
 
-  expect(first).toBe('passed')
-  expect(second).toContain('failed: ')
+  const [correct, wrongRevision, wrongCode] = await outcomes([put, putWithWrongRevision, emptyKeyWithWrongCode])
+
+  expect(correct).toBe('passed')
+  expect(wrongRevision).toContain('failed: ')
   // An empty store has revision 1, so the second put gets revision 3.
-  expect(second).toContain('.header.revision: "3" instead of "77"')
-  expect(third).toBe('failed: .error.code: 3 instead of 5')
+  expect(wrongRevision).toContain('.header.revision: "3" instead of "77"')
+  expect(wrongCode).toBe('failed: .error.code: 3 instead of 5')
 })
 
 test('incidental differences are allowed, and reported', async () => {
@@ -73,31 +70,7 @@ test('an expected code 12 passes', async () => {
 test('a line that the replay does not understand fails', async () => {
   const lines: Line[] = [{ fact: 'the moon is round' }, { op: '@explode' }]
 
-  expect((await outcomes(lines)).every((outcome) => outcome.startsWith('failed: the replay knows no'))).toBe(true)
-})
+  const failure = expect.stringMatching(/^failed: the replay knows no/)
 
-test('a placeholder stands for one value, in texts and in hexadecimal too', () => {
-  const bindings = new Bindings({ $clientURL1: 'http://127.0.0.1:2379' })
-
-  expect(bindings.textDifferences('lease $id1(hex) granted\n', 'lease ff granted\n', 'stdout')).toEqual([])
-  expect(bindings.textDifferences('"ID":"$id1", again $id1(hex)', '"ID":255, again ff', 'stdout')).toEqual([])
-  expect(bindings.textDifferences('$id1(hex)', 'fe', 'stdout')).toHaveLength(1)
-
-  expect(bindings.textDifferences('$clientURL1 took $any', 'http://127.0.0.1:2379 took 3ms', 'stdout')).toEqual([])
-  expect(bindings.textDifferences('$clientURL1 (or so)', 'http://127.0.0.1:2380 (or so)', 'stdout')).toHaveLength(1)
-
-  expect(bindings.differences(['memberID:$member1 alarm:NOSPACE '], ['memberID:77 alarm:NOSPACE '])).toEqual([])
-  expect(bindings.differences({ ID: '$member1' }, { ID: '78' })).toHaveLength(1)
-})
-
-test('the term stays the same, or grows if elections are possible', () => {
-  const countDifferences = (bindings: Bindings, term: string): number => bindings.differences('$term', term).length
-  const withoutElections = new Bindings()
-  const allowsElections = true
-  const withElections = new Bindings({}, allowsElections)
-  const terms = ['5', '6', '5']
-
-  // Without elections, the rise to 6 is a difference. With them, only the fall back to 5 is.
-  expect(terms.map((term) => countDifferences(withoutElections, term))).toEqual([0, 1, 0])
-  expect(terms.map((term) => countDifferences(withElections, term))).toEqual([0, 0, 1])
+  expect(await outcomes(lines)).toEqual([failure, failure])
 })

@@ -7,12 +7,15 @@ import { machine, withLedger } from '../fixtures/ledger.ts'
 
 // Goal: a stream ends when its reader leaves, although no further item arrives. Method: streams that wait for an
 // item, in simulated time.
-// `withLedger('a', …)` simulates member a of a ledger, whose command `add` emits its entry as an event. With '', it
-// starts no member.
+// `withLedger('a', …)` simulates member a of a ledger, whose command `add` emits its entry as an event.
 
+const noMembers = ''
 const done = { done: true, value: undefined }
 
-/** Reads until the stream has nothing more for now. Returns the call of `next` that is left waiting. */
+/**
+ * Reads until the stream has nothing more for now. Returns the call of `next` that is left waiting, inside an object so
+ * that `await` does not wait for it.
+ */
 async function readUntilQuiet(stream: AsyncIterator<unknown>): Promise<{ waiting: Promise<unknown> }> {
   for (;;) {
     const waiting = stream.next()
@@ -21,7 +24,7 @@ async function readUntilQuiet(stream: AsyncIterator<unknown>): Promise<{ waiting
 }
 
 test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an item', async (method) => {
-  await withLedger('', async () => {
+  await withLedger(noMembers, async () => {
     const clients = { listen: 'localhost:8000' }
     const member = await replicate({ node: 'a', members: { a: 'localhost:7000' }, data: 'data', machine, clients })
     const client = connect<typeof machine>([clients.listen])
@@ -42,8 +45,11 @@ test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an it
       // `throw()` may reject with the value that it is given, which counts as an end too.
       const ending = stream[method]?.(undefined).catch(() => done)
 
-      expect(await Promise.race([Promise.all([waiting, ending]), sleep(1000, 'open')])).toEqual([done, done])
+      const outcome = await Promise.race([Promise.all([waiting, ending]), sleep(1000, 'still open')])
+
+      expect(outcome).toEqual([done, done])
     }
+    // The streams have also released the signal.
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 })

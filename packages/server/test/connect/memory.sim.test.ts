@@ -1,79 +1,17 @@
 import { connect as connectSocket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { collections, connect, replicate, table, type MachineClient } from 'synod'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import type { World } from '../../src/simulation/world.ts'
-import { rejected, withLedger } from '../fixtures/ledger.ts'
+import { expect, test } from 'vitest'
+import { withSmallHeap } from '../fixtures/connect/small-heap.ts'
+import { rejected } from '../fixtures/ledger.ts'
 
-// Goal: clients cannot fill a member's heap, and are slowed down rather than disconnected. Method: a member that
-// believes its heap to have 16 MiB, so that 2 MiB of responses may be unsent. Its machine counts the results that it
-// has produced and that no client has received yet.
+// Goal: clients cannot fill a member's heap, and are slowed down rather than disconnected. Method: a simulated member
+// that believes its heap to have 16 MiB, so that 2 MiB of responses may be unsent.
+//
+// The query `document` and the command `large` return 200,000 characters, and the query `lengthOf` returns its input's
+// length. The service counts the large results as `produced`, and `service.receive` counts them as received.
+// `backlogMax` is the largest difference between the two.
 
-const resultLength = 200_000
-
-/** A machine with large results, and counts of those produced and received. Their difference is the backlog. */
-class CountingService {
-  produced = 0
-  received = 0
-  backlogMax = 0
-  readonly warnings: string[] = []
-  readonly machine = collections(
-    { calls: table<number, number>() },
-    {
-      commands: {
-        large: ({ calls }, call: number) => {
-          calls.set(calls.size, call)
-          return this.produce()
-        },
-        small: ({ calls }, call: number) => calls.set(calls.size, call),
-      },
-      queries: {
-        document: () => this.produce(),
-        lengthOf: (_, input: string | object[]) => input.length,
-        calls: ({ calls }) => Array.from({ length: calls.size }, (_, i) => calls.get(i)),
-      },
-    },
-  )
-
-  private produce(): string {
-    this.produced++
-    this.backlogMax = Math.max(this.backlogMax, this.produced - this.received)
-    return 'x'.repeat(resultLength)
-  }
-
-  async receive(call: Promise<string>): Promise<void> {
-    await call
-    this.received++
-  }
-
-  connect(): MachineClient<CountingService['machine']> {
-    return connect<CountingService['machine']>(['a:8000'])
-  }
-}
-
-/** Runs a scenario against member a of the service in simulated time, over links of 100 Mbit/s. */
-async function withSmallHeap(scenario: (service: CountingService, world: World) => Promise<void>): Promise<void> {
-  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=16')
-  onTestFinished(() => void vi.unstubAllEnvs())
-
-  const run = async (world: World): Promise<void> => {
-    const service = new CountingService()
-    const ignore = (): void => undefined
-
-    const log = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void service.warnings.push(text) }
-    const options = { node: 'a', members: { a: 'a:7000' }, data: 'data', insecure: true, log }
-    const clients = { listen: 'a:8000', insecure: true }
-    const member = await world.process('a', async () => replicate({ ...options, clients, machine: service.machine }))
-
-    // A client replaces its connection to a member that is not ready, and repeats the calls in flight.
-    while (!member.ready) await sleep(100)
-
-    await scenario(service, world)
-  }
-  // The fixture only provides the simulation. With '', it starts no members of its own.
-  await withLedger('', run, { bandwidth: 100, latency: 1 })
-}
-
+/** Returns `count` items, each made from its index. */
 const times = <Item>(count: number, make: (index: number) => Item): Item[] =>
   Array.from({ length: count }, (_, index) => make(index))
 
@@ -99,6 +37,7 @@ test('commands with large results are applied in order, as their results are rea
   await withSmallHeap(async (service) => {
     const { commands, queries } = service.connect()
 
+    // Both commands record their number, and the query `calls` lists the numbers in the order of application.
     await Promise.all(times(60, async (i) => (i % 2 === 0 ? service.receive(commands.large(i)) : commands.small(i))))
 
     expect(await queries.calls()).toEqual(times(60, (i) => i))
@@ -133,7 +72,7 @@ test('long inputs of many clients take turns', async () => {
   })
 })
 
-test('clients that do not read fill the budget only until it holds up another client', async () => {
+test('clients that do not read their results cannot keep another client waiting', async () => {
   await withSmallHeap(async (service) => {
     // Twenty raw clients ask for twenty large results each. They send pings, but never read.
     const hello = '{"type":"hello","version":1,"client":"raw"}\n'

@@ -10,15 +10,17 @@ import { machine, rejected } from '../fixtures/ledger.ts'
 import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
 
-// Goal: renewed certificates take effect without a restart. Method: a real member and a client whose files are replaced.
-// In a certificate's description, `members` are the member names in it, and `from` and `to` its validity in days from
-// now.
+// Goal: renewed certificates take effect without a restart. Method: a real member and a client whose files are
+// replaced. In a certificate's description, `members` are the member names in it, and `from` and `to` its validity in
+// days from now.
 
+/** Returns a new certificate with its key and its CA. */
 function issue(authority: TestAuthority, wanted: Parameters<TestAuthority['issue']>[0]): ReplicateTls {
   const { certificate: cert, key } = authority.issue(wanted)
   return { cert, key, ca: authority.pem }
 }
 
+/** Creates a folder that is removed after the test. */
 function newFolder(): string {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
@@ -44,7 +46,7 @@ class CertificateHolder {
     writeFileSync(this.files.caFile, ca)
   }
 
-  readonly text = (): string => this.lines.join('\n')
+  readonly logged = (): string => this.lines.join('\n')
 }
 
 /** Returns the serial number of the certificate that the port presents. */
@@ -62,9 +64,11 @@ test('a member and its client switch to renewed certificates', async () => {
   const authority = new TestAuthority()
   const memberCerts = new CertificateHolder(issue(authority, { members: ['a'], to: 2 }))
   const clientCerts = new CertificateHolder(issue(authority, { from: -3, to: -2 }))
-  const port = await freePorts(2)
-  const clients = { listen: `127.0.0.1:${port + 1}` }
-  const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${port}` }, machine, clients }
+  const peerPort = await freePorts(2)
+  const clientPort = peerPort + 1
+  const clients = { listen: `127.0.0.1:${clientPort}` }
+  const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${peerPort}` }, machine, clients }
+  // `despiteSpawns` retries the start if a port is briefly in use.
   await using member = await despiteSpawns(async () =>
     replicate({ ...options, tlsFiles: memberCerts.files, log: memberCerts.log }),
   )
@@ -81,13 +85,12 @@ test('a member and its client switch to renewed certificates', async () => {
   const renewed = issue(authority, { members: ['a'], to: 8 })
   memberCerts.write(renewed)
   clientCerts.write(issue(authority, {}))
-  await expect.poll(memberCerts.text, longTimeout).toContain('certificates reloaded')
-  await expect.poll(clientCerts.text, longTimeout).toContain('certificates reloaded')
+  await expect.poll(memberCerts.logged, longTimeout).toContain('certificates reloaded')
+  await expect.poll(clientCerts.logged, longTimeout).toContain('certificates reloaded')
 
   const { serialNumber, validTo } = new X509Certificate(renewed.cert)
-  // The peer port and the client port both present the new certificate.
-  expect(await certificateAt(port, renewed)).toBe(serialNumber)
-  expect(await certificateAt(port + 1, renewed)).toBe(serialNumber)
+  expect(await certificateAt(peerPort, renewed)).toBe(serialNumber)
+  expect(await certificateAt(clientPort, renewed)).toBe(serialNumber)
   // The command now succeeds. It adds to the machine's list, and returns the new item's position.
   expect(await client.commands.add('entry')).toBe(0)
   expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${Date.parse(validTo) / 1000}`)
@@ -122,8 +125,8 @@ test('a member keeps its certificates if the new ones are unusable, and logs why
   }
 
   for (const { reason, memberCerts, port } of cases) {
-    await expect.poll(memberCerts.text, longTimeout).toContain('the old ones stay in effect')
-    expect(memberCerts.text()).toContain(reason)
+    await expect.poll(memberCerts.logged, longTimeout).toContain('the old ones stay in effect')
+    expect(memberCerts.logged()).toContain(reason)
     expect(await certificateAt(port, first)).toBe(new X509Certificate(first.cert).serialNumber)
   }
 })

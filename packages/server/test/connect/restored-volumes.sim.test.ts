@@ -6,12 +6,23 @@ import type { World } from '../../src/simulation/world.ts'
 import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 
 // Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated machines,
-// whose disks are copied at different times and later all put back. `storage.copy()` returns the function that puts a
-// copy back, and `world.inject('crash', …)` the one that restarts a machine. `withLedger('', …)` starts no member
-// itself.
+// whose disks are copied at different times and later all put back. `withLedger` only provides the simulation.
 
+const noMembers = ''
 const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
 const names = Object.keys(members)
+
+/** Copies a member's volume. Returns the function that puts the copy back. */
+function copyVolume(world: World, name: string): () => void {
+  return (world as SimulatedWorld).machine(name).storage.copy()
+}
+
+/** Crashes all members, puts the copies of their volumes back, and restarts them. */
+function restartFromCopies(world: World, restoreCopies: readonly (() => void)[]): void {
+  const restarts = names.map((name) => world.inject('crash', name))
+  for (const restore of restoreCopies) restore()
+  for (const restart of restarts) restart()
+}
 
 /** Starts the member again whenever it stops by itself. */
 async function supervise(node: string): Promise<void> {
@@ -33,13 +44,11 @@ test('after a recovery, a running client is denied, and a new one sees the newes
     for (const name of names) {
       await running.commands.add(`before the copy of ${name}`)
       await sleep(6000)
-      restoreCopies.push((world as SimulatedWorld).machine(name).storage.copy())
+      restoreCopies.push(copyVolume(world, name))
     }
     await running.commands.add('lost')
 
-    const restarts = names.map((name) => world.inject('crash', name))
-    for (const restore of restoreCopies) restore()
-    for (const restart of restarts) restart()
+    restartFromCopies(world, restoreCopies)
     await sleep(1000)
 
     await expect(running.commands.add('denied')).rejects.toMatchObject(rejected('denied'))
@@ -47,7 +56,7 @@ test('after a recovery, a running client is denied, and a new one sees the newes
     expect(entries).toEqual(names.map((name) => `before the copy of ${name}`))
   }
 
-  await withLedger('', scenario)
+  await withLedger(noMembers, scenario)
 })
 
 test('after a recovery, new effects do not get the IDs of lost ones', async () => {
@@ -56,7 +65,9 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
   // The first mail that was sent under each effect ID. A mail that got a used ID would be missing here.
   const mails = new Map<number, string>()
   const senders = new Map<string, (mail: string) => Promise<unknown>>()
-  const perform = (mail: string, { id }: { id: number }): void => void mails.set(id, mails.get(id) ?? mail)
+  const perform = (mail: string, { id }: { id: number }): void => {
+    if (!mails.has(id)) mails.set(id, mail)
+  }
 
   const superviseMailer = async (node: string): Promise<void> => {
     const options = { node, members, data: 'data', insecure: true, acceptRevertedMajority: true }
@@ -73,26 +84,24 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
     await sleep(6000)
   }
 
-  await withLedger('', async (world) => {
+  await withLedger(noMembers, async (world) => {
     for (const name of names) void world.process(name, async () => superviseMailer(name))
 
     const restoreCopies: (() => void)[] = []
     for (const name of names) {
       await send(name)
-      restoreCopies.push((world as SimulatedWorld).machine(name).storage.copy())
+      restoreCopies.push(copyVolume(world, name))
     }
     await send('lost')
 
-    const restarts = names.map((name) => world.inject('crash', name))
-    for (const restore of restoreCopies) restore()
-    for (const restart of restarts) restart()
+    restartFromCopies(world, restoreCopies)
     await send('new')
   })
 
   expect([...mails.values()]).toEqual([...names, 'lost', 'new'])
 })
 
-test('PBFT refuses the option', async () => {
+test('PBFT refuses acceptRevertedMajority', async () => {
   const options = { node: 'a', members, machine, data: 'data', engine: 'pbft', acceptRevertedMajority: true } as const
 
   await expect(replicate(options)).rejects.toThrow('acceptRevertedMajority: pbft cannot')

@@ -14,15 +14,18 @@ test('a backup from a directory verifies and applies the signed commands in its 
   const directory = await mkdtemp(join(tmpdir(), 'synod-signing-'))
   onTestFinished(async () => rm(directory, { recursive: true, force: true }))
   // Four peer ports, four client ports, and one for the restored member.
-  const port = await freePorts(9)
+  const firstPeerPort = await freePorts(9)
+  const firstClientPort = firstPeerPort + 4
+  const restoredPort = firstClientPort + 4
   const names = ['a', 'b', 'c', 'd']
-  const members = Object.fromEntries(names.map((name, index) => [name, `127.0.0.1:${port + index}`]))
-  const addresses = names.map((_, index) => `127.0.0.1:${port + 4 + index}`)
+  const members = Object.fromEntries(names.map((name, index) => [name, `127.0.0.1:${firstPeerPort + index}`]))
+  const clientAddress = (index: number): string => `127.0.0.1:${firstClientPort + index}`
+  const addresses = names.map((_, index) => clientAddress(index))
 
   const running = await Promise.all(
     names.map(async (node, index) => {
       const signing = signingOf(node, 'abcd')
-      const clients = { listen: addresses[index] ?? '' }
+      const clients = { listen: clientAddress(index) }
       return replicate({ node, members, machine, engine: 'pbft', signing, clients, data: join(directory, node) })
     }),
   )
@@ -31,7 +34,8 @@ test('a backup from a directory verifies and applies the signed commands in its 
 
   await using client = connect<typeof machine>(addresses, { signing: signingOf('alice', 'abcd') })
   const entries = ['one', 'two'].map((text) => ({ text, author: 'alice' }))
-  expect(await Promise.all(entries.map(async ({ text }) => client.commands.append(text)))).toEqual([0, 1])
+  const indexes = await Promise.all(entries.map(async ({ text }) => client.commands.append(text)))
+  expect(indexes).toEqual([0, 1])
 
   // A member writes a snapshot when it closes, so copy the directory before that, while the commands are only in its
   // log. The read waits until member a has applied them.
@@ -41,7 +45,7 @@ test('a backup from a directory verifies and applies the signed commands in its 
 
   const file = join(directory, 'backup')
   // Restore the copy as a cluster of one.
-  const alone = { node: 'a', members: { a: `127.0.0.1:${port + 8}` }, machine, data: join(directory, 'restored') }
+  const alone = { node: 'a', members: { a: `127.0.0.1:${restoredPort}` }, machine, data: join(directory, 'restored') }
   await backupFromDirectory({ data: join(directory, 'copy'), machine }, file)
   await restoreFromBackup(alone, file)
 

@@ -1,4 +1,4 @@
-import { Etcd3, EtcdLockFailedError } from 'etcd3'
+import { Etcd3, EtcdLockFailedError, type ITxnResponse } from 'etcd3'
 import { expect, onTestFinished, test } from 'vitest'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
@@ -7,6 +7,47 @@ import { RealCluster } from '../fixtures/real-cluster.ts'
 
 /** A busy machine must not cause a view change, which could make a backup the primary. */
 const timeouts = { electionTimeout: 10_000, heartbeatInterval: 100 }
+
+/** A compare-and-swap succeeds only once. */
+async function useTransaction(client: Etcd3, other: Etcd3): Promise<void> {
+  await other.put('watched/a').value('1')
+  const swap = async (value: string): Promise<ITxnResponse> =>
+    client
+      .if('watched/a', 'Value', '==', '1')
+      .then(client.put('watched/a').value(value))
+      .else(client.get('watched/a'))
+      .commit()
+
+  expect((await swap('2')).succeeded).toBe(true)
+  expect(await swap('3')).toMatchObject({
+    succeeded: false,
+    responses: [{ response_range: { kvs: [{ value: Buffer.from('2') }] } }],
+  })
+  expect(await other.get('watched/a').string()).toBe('2')
+}
+
+/** A lease is renewed, and its revocation deletes its key. */
+async function useLease(client: Etcd3, other: Etcd3): Promise<void> {
+  const lease = client.lease(600, { autoKeepAlive: false })
+  await lease.put('watched/leased').value('x')
+  // The put has granted the lease, so this only returns its ID.
+  const leaseId = await lease.grant()
+
+  expect(await lease.keepaliveOnce()).toMatchObject({ TTL: '600' })
+  expect((await other.get('watched/leased').exec()).kvs).toMatchObject([{ lease: leaseId }])
+
+  await lease.revoke()
+  expect(await other.get('watched/leased').string()).toBeNull()
+}
+
+/** A lock excludes the other client until it is released. */
+async function useLock(client: Etcd3, other: Etcd3): Promise<void> {
+  const lock = await client.lock('lock').ttl(600).acquire()
+  await expect(other.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError)
+
+  await lock.release()
+  expect(await other.lock('lock').do(() => 'done')).toBe('done')
+}
 
 test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", async () => {
   const cluster = new RealCluster({ engine: 'pbft', ...timeouts })
@@ -31,39 +72,16 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
   watcher.on('put', ({ key, value }) => void events.push(`${key.toString()} ${value.toString()}`))
   watcher.on('delete', ({ key }) => void events.push(`${key.toString()} deleted`))
 
-  // A compare-and-swap succeeds once.
-  await other.put('watched/a').value('1')
-  const swap = async (value: string): ReturnType<ReturnType<Etcd3['if']>['commit']> =>
-    client
-      .if('watched/a', 'Value', '==', '1')
-      .then(client.put('watched/a').value(value))
-      .else(client.get('watched/a'))
-      .commit()
-
-  expect((await swap('2')).succeeded).toBe(true)
-  expect(await swap('3')).toMatchObject({
-    succeeded: false,
-    responses: [{ response_range: { kvs: [{ value: Buffer.from('2') }] } }],
-  })
-  expect(await other.get('watched/a').string()).toBe('2')
-
-  // A lease is renewed, and its revocation deletes its key.
-  const lease = client.lease(600, { autoKeepAlive: false })
-  await lease.put('watched/leased').value('x')
-  expect(await lease.keepaliveOnce()).toMatchObject({ TTL: '600' })
-  expect((await other.get('watched/leased').exec()).kvs).toMatchObject([{ lease: await lease.grant() }])
-  await lease.revoke()
-  expect(await other.get('watched/leased').string()).toBeNull()
+  await useTransaction(client, other)
+  await useLease(client, other)
 
   // The watch has seen all of that.
   await cluster.until(async () => events.length >= 4)
   expect(events).toEqual(['watched/a 1', 'watched/a 2', 'watched/leased x', 'watched/leased deleted'])
   await watcher.cancel()
 
-  // A lock excludes the other client until it is released.
-  const lock = await client.lock('lock').ttl(600).acquire()
-  await expect(other.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError)
-  await lock.release()
-  expect(await other.lock('lock').do(() => 'done')).toBe('done')
+  await useLock(client, other)
+
+  // Both clients were connected to backups throughout.
   expect(await cluster.leader()).toBe(primary)
 })

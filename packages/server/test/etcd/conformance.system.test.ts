@@ -16,48 +16,53 @@ import { canUse } from '../../../../scripts/programs.ts'
 // A transcript file has several scenarios, and each _line_ of a scenario is one recorded step. A _deviation_ is a line
 // at which Synod differs from etcd on purpose.
 
-/** The transcripts to replay. With `names`, only those scenarios of the file are replayed. */
-const replayed: { file: string; names?: string[] }[] = [
-  { file: 'kv' },
-  { file: 'txn' },
-  { file: 'compaction' },
-  { file: 'watch' },
-  { file: 'lease', names: ['grant', 'list', 'keys', 'restart'] },
-  { file: 'cluster', names: ['one-member'] },
-  { file: 'limits' },
-  { file: 'lock-election' },
-  { file: 'clients' },
-  { file: 'auth', names: ['users-and-roles', 'enforcement', 'leases-and-watches'] },
-]
+/** The scenarios of a transcript that have these names. */
+function scenariosNamed(file: string, names: readonly string[]): Scenario[] {
+  return scenarios(file).filter(({ scenario }) => names.includes(scenario))
+}
 
-/**
- * Two kinds of server: the API alone, over a store that applies at once, and a durable member, for the scenarios with a
- * restart.
- */
-const nodes = [
-  { what: 'the API alone', Node: OneNode, files: replayed.map(({ file }) => file) },
-  { what: 'a durable member', Node: RealNode, files: ['compaction'] },
-]
+/** The scenarios to replay, by transcript. */
+const replayed = {
+  kv: scenarios('kv'),
+  txn: scenarios('txn'),
+  compaction: scenarios('compaction'),
+  watch: scenarios('watch'),
+  lease: scenariosNamed('lease', ['grant', 'list', 'keys', 'restart']),
+  cluster: scenariosNamed('cluster', ['one-member']),
+  limits: scenarios('limits'),
+  'lock-election': scenarios('lock-election'),
+  clients: scenarios('clients'),
+  auth: scenariosNamed('auth', ['users-and-roles', 'enforcement', 'leases-and-watches']),
+}
 
-for (const { what, Node, files } of nodes) {
-  for (const { file, names } of replayed.filter((candidate) => files.includes(candidate.file))) {
-    describe(`${what}, ${file}`, () => {
-      for (const scenario of scenarios(file).filter((candidate) => names?.includes(candidate.scenario) ?? true)) {
-        test(`${scenario.scenario}: responds as etcd does`, async () => {
-          const node = await new Node(settingsOf(scenario)).start()
-          await expectConformance(scenario, new NodeHome(node))
-        })
-      }
+// `OneNode` is the server's API over a store that applies each write at once.
+for (const [file, selected] of Object.entries(replayed)) {
+  describe(`the API alone, ${file}`, () => {
+    for (const scenario of selected) {
+      test(`${scenario.scenario}: responds as etcd does`, async () => {
+        const node = await new OneNode(settingsOf(scenario)).start()
+        await expectConformance(scenario, new NodeHome(node))
+      })
+    }
+  })
+}
+
+// This transcript restarts the server, so it also runs on a member with a disk.
+describe('a durable member, compaction', () => {
+  for (const scenario of scenarios('compaction')) {
+    test(`${scenario.scenario}: responds as etcd does`, async () => {
+      const node = await new RealNode(settingsOf(scenario)).start()
+      await expectConformance(scenario, new NodeHome(node))
     })
   }
-}
+})
 
 describe.runIf(canUse('etcdctl'))('etcdctl', () => {
   test('prints the same as with etcd', async () => {
     const [scenario] = scenarios('cli')
     if (scenario === undefined) throw new Error('there are no commands')
 
-    // Each line is a process; `npm run conformance` has the others.
+    // Each line starts a process, so replay only the first ones here.
     const lines = scenario.lines.slice(0, 24)
     await expectConformance({ ...scenario, lines }, new NodeHome(await new OneNode().start()))
   })
@@ -74,6 +79,7 @@ test('each accepted deviation matches exactly one line', () => {
   }
 })
 
+/** Replays the scenario against the server in `home`, which it then closes. No line may fail. */
 async function expectConformance(scenario: Scenario, home: ReplayHome): Promise<void> {
   try {
     const verdicts = await new Replay(scenario, home).run()

@@ -1,24 +1,21 @@
 import { expect, onTestFinished, test } from 'vitest'
+import type { Json } from '../conformance/transcript.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
-import { synod, temporaryFolder } from '../fixtures/processes.ts'
+import { synod, temporaryFolder, type Running } from '../fixtures/processes.ts'
 
 // Goal: a member can always restart with the data that it has accepted (etcd#14352, #6352). V8 aborts a process whose
 // heap is full, and would do so at every restart. Method: a process with a small heap gets more keys than it could hold
 // as objects, and is killed and restarted.
 
-const base64 = (text: string): string => Buffer.from(text).toString('base64')
 /** A key and a range end of one zero byte select all keys. */
-const all = { key: base64('\0'), rangeEnd: base64('\0') }
+const all = { key: btoa('\0'), rangeEnd: btoa('\0') }
 /** The most operations that a transaction may have by default. */
 const putsPerTxn = 128
 
-async function start(
-  folder: string,
-  port: number,
-  { heapMebibytes }: { heapMebibytes: number },
-): Promise<ReturnType<typeof synod>> {
+/** Starts a member's process, which serves clients on `port` and peers on the next one. */
+async function start(folder: string, port: number, { heapMebibytes }: { heapMebibytes: number }): Promise<Running> {
   const urls = [
     `--listen-client-urls=http://127.0.0.1:${port}`,
     `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`,
@@ -31,9 +28,10 @@ async function start(
   return member
 }
 
+/** Puts this many keys, with empty values. */
 async function fill(client: EtcdClient, keys: number): Promise<void> {
   for (let from = 0; from < keys; from += putsPerTxn) {
-    const success = Array.from({ length: putsPerTxn }, (_, i) => ({ requestPut: { key: base64(`key ${from + i}`) } }))
+    const success = Array.from({ length: putsPerTxn }, (_, i) => ({ requestPut: { key: btoa(`key ${from + i}`) } }))
     expect(await client.call('KV/Txn', { success })).not.toHaveProperty('error')
   }
 }
@@ -75,19 +73,28 @@ test('a small heap is enough to sort, watch and delete all keys', async () => {
   expect(await client.call('KV/Range', { ...sorted, limit: '1' })).toMatchObject({ count: String(keys), more: true })
   expect(await client.call('KV/Range', sorted)).toMatchObject({ error: { code: grpcCodes.resourceExhausted } })
 
-  const txn = Object(await client.call('KV/Txn', { success: [{ requestRange: { ...all, keysOnly: true } }] }))
-  expect(txn.responses[0].responseRange.kvs).toHaveLength(keys)
+  // Read all keys in a transaction, and through the JSON gateway.
+  const txn = await client.call('KV/Txn', { success: [{ requestRange: { ...all, keysOnly: true } }] })
+  const { responses } = txn as { responses: { responseRange: { kvs: Json[] } }[] }
+  expect(responses[0]?.responseRange.kvs).toHaveLength(keys)
 
   const json = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: 'POST', body: JSON.stringify(all) })
-  expect(Object(await json.json()).kvs).toHaveLength(keys)
+  const { kvs } = (await json.json()) as { kvs: Json[] }
+  expect(kvs).toHaveLength(keys)
 
+  // Delete all keys. The response and the watch's events both include the previous values.
   const watch = client.stream('Watch/Watch')
   watch.send({ createRequest: { ...all, prevKv: true } })
   await watch.next()
   // The timeouts are long, because this process also decodes the watch's events, which is slow on a busy machine.
-  const deletion = Object(await client.call('KV/DeleteRange', { ...all, prevKv: true }, {}, 120_000))
-  expect([deletion.error, deletion.prevKvs?.length]).toEqual([undefined, keys])
-  expect(Object(await watch.next(60_000)).events).toHaveLength(keys)
+  const noMetadata = {}
+  const deletion = await client.call('KV/DeleteRange', { ...all, prevKv: true }, noMetadata, 120_000)
+  const { error, prevKvs } = deletion as { error?: Json; prevKvs?: Json[] }
+  expect(error).toBeUndefined()
+  expect(prevKvs).toHaveLength(keys)
+
+  const { events } = (await watch.next(60_000)) as { events: Json[] }
+  expect(events).toHaveLength(keys)
 
   await member.kill()
   await start(folder.path, port, { heapMebibytes: 64 })

@@ -8,15 +8,15 @@ import { startedNode } from '../fixtures/started-node.ts'
 // Goal: a revision learned from one member can be read on another that lags. etcd's Go client does this in its software
 // transactional memory. Method: a member that gets the missing write only when it asks its leader.
 
-const key = Buffer.from('k').toString('base64')
-const written = { kvs: [{ key, value: Buffer.from('new').toString('base64') }] }
+const key = btoa('k')
+const written = { kvs: [{ key, value: btoa('new') }] }
 
 /** A member that lacks the second write until a read waits for the leader. `revision` is that of the second write. */
 async function startLaggingMember(): Promise<{ node: OneNode; client: EtcdClient; revision: string }> {
   const node = await startedNode()
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
-  await client.call('KV/Put', { key, value: Buffer.from('old').toString('base64') })
+  await client.call('KV/Put', { key, value: btoa('old') })
 
   const { replica } = node
   const read = replica.read.bind(replica)
@@ -56,7 +56,7 @@ test('a revision that no member has is refused, and any other is read without th
 
   // Without a revision, the member does not ask the leader, and so still has the old value.
   expect(await client.call('KV/Range', request)).toMatchObject({
-    kvs: [{ value: Buffer.from('old').toString('base64') }],
+    kvs: [{ value: btoa('old') }],
   })
 
   // Asking the leader brings only one more revision.

@@ -7,10 +7,9 @@ import { startedNode } from '../fixtures/started-node.ts'
 // Goal: a client that pages through keys gets the total count and misses none (etcd#13056, #11990, kine#271). Method:
 // 2,000 keys, read in pages at one revision while others are added and deleted.
 
-const base64 = (text: string): string => Buffer.from(text).toString('base64')
-const name = (i: number): string => `key${String(i).padStart(5, '0')}`
+const keyAt = (i: number): string => `key${String(i).padStart(5, '0')}`
 /** The end of the range of all keys that begin with "key". */
-const afterAllKeys = base64('kez')
+const afterAllKeys = btoa('kez')
 
 interface Page {
   readonly kvs?: readonly { readonly key: string }[]
@@ -24,34 +23,35 @@ test('with a limit, the count covers the whole range, and no key is repeated or 
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
-  const put = async (key: string): Promise<unknown> => client.call('KV/Put', { key: base64(key), value: 'dg==' })
+  const put = async (key: string): Promise<unknown> => client.call('KV/Put', { key: btoa(key), value: btoa('v') })
   const page = async (request: object): Promise<Page> => {
     const range = { rangeEnd: afterAllKeys, ...request }
-    return Object(await client.call('KV/Range', range)) as Page
+    const response: unknown = await client.call('KV/Range', range)
+    return response as Page
   }
 
   // Put 2,000 keys, 100 at a time, and note the revision at which all pages are read.
-  for (let i = 0; i < 2000; i += 100) await Promise.all(Array.from({ length: 100 }, async (_, j) => put(name(i + j))))
-  const { header } = Object(await client.call('KV/Range', { key: base64('key') })) as { header: { revision: string } }
+  for (let i = 0; i < 2000; i += 100) await Promise.all(Array.from({ length: 100 }, async (_, j) => put(keyAt(i + j))))
+  const { header } = (await client.call('KV/Range', { key: btoa('key') })) as { header: { revision: string } }
   const { revision } = header
 
-  expect(await page({ key: base64('key'), limit: '1' })).toMatchObject({ count: '2000', more: true })
+  expect(await page({ key: btoa('key'), limit: '1' })).toMatchObject({ count: '2000', more: true })
 
   const seen: string[] = []
   let from: string | undefined = 'key'
   while (from !== undefined) {
-    const { kvs = [], count, more } = await page({ key: base64(from), limit: '500', revision, keysOnly: true })
+    const { kvs = [], count, more } = await page({ key: btoa(from), limit: '500', revision, keysOnly: true })
     expect(count).toBe(String(2000 - seen.length))
-    seen.push(...kvs.map(({ key }) => Buffer.from(key, 'base64').toString()))
+    seen.push(...kvs.map(({ key }) => atob(key)))
     // The next page begins at the smallest key after the last one seen.
     from = more === true ? `${seen.at(-1)}\0` : undefined
 
     // Change keys before and after the current page. The pages must not show that.
-    await Promise.all([0, 700, 1400, 1990].map(async (i) => put(`${name(i)}x${seen.length}`)))
-    await client.call('KV/DeleteRange', { key: base64(name(1900)), rangeEnd: base64(name(1950)) })
+    await Promise.all([0, 700, 1400, 1990].map(async (i) => put(`${keyAt(i)}x${seen.length}`)))
+    await client.call('KV/DeleteRange', { key: btoa(keyAt(1900)), rangeEnd: btoa(keyAt(1950)) })
   }
 
-  expect(seen).toEqual(Array.from({ length: 2000 }, (_, i) => name(i)))
+  expect(seen).toEqual(Array.from({ length: 2000 }, (_, i) => keyAt(i)))
 })
 
 test('a one-key page among a million keys has the total count', async () => {
@@ -61,6 +61,6 @@ test('a one-key page among a million keys has the total count', async () => {
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
-  const page = await client.call('KV/Range', { key: base64('key'), rangeEnd: afterAllKeys, limit: '1' })
-  expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: base64('key1000000') }] })
+  const page = await client.call('KV/Range', { key: btoa('key'), rangeEnd: afterAllKeys, limit: '1' })
+  expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: btoa('key1000000') }] })
 })

@@ -7,13 +7,6 @@ import type { Json } from '../conformance/transcript.ts'
 // Goal: a request whose response would be too large is refused, and no member crashes. Method: transactions that read
 // the same large values many times.
 
-let node: OneNode
-let client: EtcdClient
-afterAll(async () => {
-  client.close()
-  await node.stop()
-})
-
 /** The most bytes that a response may have. */
 const responseBytesMax = 260_046_848
 
@@ -26,11 +19,19 @@ const tooLong = (code: number): object => ({
   message: expect.stringMatching(`^grpc: trying to send message larger than max \\(\\d+ vs. ${responseBytesMax}\\)`),
 })
 
+let node: OneNode
+let client: EtcdClient
+
 beforeAll(async () => {
   node = await new OneNode().start()
   client = new EtcdClient(node.port)
   const value = Buffer.alloc(1_400_000).toString('base64')
   for (const key of [btoa('a'), btoa('b')]) await client.call('KV/Put', { key, value })
+})
+
+afterAll(async () => {
+  client.close()
+  await node.stop()
 })
 
 test('pitfall W10: a read whose response is too large is refused', async () => {

@@ -9,10 +9,11 @@ import { startedNode } from '../fixtures/started-node.ts'
 // (`50m` is 50 milliseconds), so that the server ends the call and not the client.
 
 test.each([
-  { path: '/etcdserverpb.KV/Put', message: encode('PutRequest', { key: 'YQ==' }), outcome: 'unknown' },
-  { path: '/etcdserverpb.KV/Range', message: encode('RangeRequest', { key: 'YQ==' }), outcome: 'rejected' },
+  { path: '/etcdserverpb.KV/Put', message: encode('PutRequest', { key: btoa('a') }), outcome: 'unknown' },
+  { path: '/etcdserverpb.KV/Range', message: encode('RangeRequest', { key: btoa('a') }), outcome: 'rejected' },
 ])('pitfall W3: when the deadline of $path has passed its outcome is $outcome', async ({ path, message, outcome }) => {
   const node = await startedNode()
+  // The replica drops every write and read.
   Object.assign(node.replica, { submit: () => {}, read: () => {} })
   const channel = connect('127.0.0.1', node.port)
   onTestFinished(() => channel.close())

@@ -20,7 +20,7 @@ async function reflect(...requests: Json[]): Promise<Json[]> {
   const responses: Json[] = []
   for (const request of requests) {
     stream.send(request)
-    responses.push(Object(await stream.next()))
+    responses.push((await stream.next()) as Json)
   }
 
   stream.closeSend()
@@ -28,8 +28,9 @@ async function reflect(...requests: Json[]): Promise<Json[]> {
   return responses
 }
 
-function filesOf(response: Json | undefined): Uint8Array[] {
-  const { fileDescriptorResponse } = Object(response) as { fileDescriptorResponse: { fileDescriptorProto: string[] } }
+/** The encoded file descriptors in a response. */
+function filesOf(response: Json): Uint8Array[] {
+  const { fileDescriptorResponse } = response as { fileDescriptorResponse: { fileDescriptorProto: string[] } }
   return fileDescriptorResponse.fileDescriptorProto.map((encoded) => Buffer.from(encoded, 'base64'))
 }
 
@@ -52,61 +53,76 @@ function fieldsOf(type: protobuf.Type): unknown {
     .toSorted((a, b) => a.id - b.id)
 }
 
-test('the files describe every method and message', async () => {
-  const [list, ...files] = await reflect(
-    { listServices: '*' },
+/** Splits a path such as `/etcdserverpb.KV/Put`. */
+function partsOf(path: string): { service: string; method: string } {
+  const [, service = '', method = ''] = path.split('/')
+  return { service, method }
+}
+
+/** Asks for the files of all services, by every kind of name, and builds the API that they describe. */
+async function reflectedApi(): Promise<protobuf.Root> {
+  const responses = await reflect(
     { fileContainingSymbol: 'etcdserverpb.KV' },
     { fileContainingSymbol: 'v3lockpb.LockRequest' },
     { fileContainingSymbol: 'v3electionpb.Election.Observe' },
     { fileByFilename: 'grpc.health.v1.proto' },
     { fileByFilename: 'grpc.reflection.v1.proto' },
-    ...methods.map(({ path }) => ({ fileContainingSymbol: path.split('/')[1] ?? '' })),
+    ...methods.map(({ path }) => ({ fileContainingSymbol: partsOf(path).service })),
+  )
+  // Several responses contain the same file.
+  const filesByContent = new Map(
+    responses.flatMap(filesOf).map((bytes) => [Buffer.from(bytes).toString('latin1'), bytes]),
   )
 
-  const { service } = (Object(list) as { listServicesResponse: { service: { name: string }[] } }).listServicesResponse
-  expect(service.map(({ name }) => name)).toEqual(
-    expect.arrayContaining([...new Set(methods.map(({ path }) => path.split('/')[1]))]),
-  )
-
-  const byContent = new Map(files.flatMap(filesOf).map((bytes) => [Buffer.from(bytes).toString('latin1'), bytes]))
-  const distinctFiles = [...byContent.values()]
-
-  // The extension of protobufjs adds this function, without a type.
-  const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor: (set: object) => protobuf.Root }
   // Encode the files as a `FileDescriptorSet`, which repeats them in its field 1. The wire type 2 stands for bytes.
   const set = protobuf.Writer.create()
   const fileFieldTag = (1 << 3) | 2
-  for (const bytes of distinctFiles) set.uint32(fileFieldTag).bytes(bytes)
+  for (const bytes of filesByContent.values()) set.uint32(fileFieldTag).bytes(bytes)
+
+  // The extension of protobufjs adds this function, without a type.
+  const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor: (set: object) => protobuf.Root }
   const root = fromDescriptor(descriptor.FileDescriptorSet.decode(set.finish()))
   root.resolveAll()
+  return root
+}
+
+test('every service is listed', async () => {
+  const [response] = await reflect({ listServices: '*' })
+
+  const { listServicesResponse } = response as { listServicesResponse: { service: { name: string }[] } }
+  const listed = listServicesResponse.service.map(({ name }) => name)
+  for (const { path } of methods) expect(listed).toContain(partsOf(path).service)
+})
+
+test('the files describe every method and message', async () => {
+  const api = await reflectedApi()
 
   for (const { path, request, response } of methods) {
-    const [, name = '', method = ''] = path.split('/')
-    const described = root.lookupService(name).methods[method]
+    const { service, method } = partsOf(path)
+    const described = api.lookupService(service).methods[method]
     described?.resolve()
     expect(described?.resolvedRequestType?.fullName, path).toBe(request.fullName)
     expect(described?.resolvedResponseType?.fullName, path).toBe(response.fullName)
     for (const type of [request, response]) {
-      expect(fieldsOf(root.lookupType(type.fullName)), type.fullName).toEqual(fieldsOf(type))
+      expect(fieldsOf(api.lookupType(type.fullName)), type.fullName).toEqual(fieldsOf(type))
     }
   }
+})
 
-  // Whether the request and the response are streamed.
-  const kinds = ['Watch.Watch', 'Maintenance.Snapshot', 'KV.Put'].map((symbol) => {
-    const [serviceName = '', method = ''] = symbol.split('.')
-    const { requestStream = false, responseStream = false } =
-      root.lookupService(`etcdserverpb.${serviceName}`).methods[method] ?? {}
-    return [requestStream, responseStream]
-  })
-  expect(kinds).toEqual([
-    [true, true],
-    [false, true],
-    [false, false],
-  ])
+test('the files say which requests and responses are streamed', async () => {
+  const api = await reflectedApi()
+  const streamsOf = (service: string, method: string): object => {
+    const described = api.lookupService(`etcdserverpb.${service}`).methods[method]
+    return { request: described?.requestStream === true, response: described?.responseStream === true }
+  }
+
+  expect(streamsOf('Watch', 'Watch')).toEqual({ request: true, response: true })
+  expect(streamsOf('Maintenance', 'Snapshot')).toEqual({ request: false, response: true })
+  expect(streamsOf('KV', 'Put')).toEqual({ request: false, response: false })
 })
 
 test('an unknown name gets an error response, and the stream continues', async () => {
-  const responses = await reflect(
+  const [unknownFile, unknownSymbol, unknownExtension, unknownType, empty, valid] = await reflect(
     { fileByFilename: 'rpc.proto' },
     { fileContainingSymbol: 'etcdserverpb.Nope', host: 'here' },
     { fileContainingExtension: { containingType: 'etcdserverpb.PutRequest', extensionNumber: 7 } },
@@ -115,14 +131,14 @@ test('an unknown name gets an error response, and the stream continues', async (
     { allExtensionNumbersOfType: 'etcdserverpb.PutRequest' },
   )
 
-  const codes = responses.map(
-    (response) => (Object(response) as { errorResponse?: { errorCode: number } }).errorResponse?.errorCode,
-  )
-  const { notFound, invalidArgument } = grpcCodes
-  expect(codes).toEqual([notFound, notFound, notFound, notFound, invalidArgument, undefined])
-  expect(responses[1]).toMatchObject({
+  for (const response of [unknownFile, unknownSymbol, unknownExtension, unknownType]) {
+    expect(response).toMatchObject({ errorResponse: { errorCode: grpcCodes.notFound } })
+  }
+  expect(unknownSymbol).toMatchObject({
     validHost: 'here',
     originalRequest: { fileContainingSymbol: 'etcdserverpb.Nope' },
   })
-  expect(responses[5]).toMatchObject({ allExtensionNumbersResponse: { baseTypeName: 'etcdserverpb.PutRequest' } })
+  expect(empty).toMatchObject({ errorResponse: { errorCode: grpcCodes.invalidArgument } })
+  expect(valid).not.toHaveProperty('errorResponse')
+  expect(valid).toMatchObject({ allExtensionNumbersResponse: { baseTypeName: 'etcdserverpb.PutRequest' } })
 })

@@ -18,6 +18,7 @@ beforeEach(async () => {
   // The tests run the space check by hand. With a heap limit of one byte, it always finds a shortage.
   node.etcd.space.stop()
   Object.assign(node.config, { storeHeapBytes: 1 })
+
   Object.assign(node.etcd.member, { faultModel: faultModels.pbft })
 
   // The old state: one value as large as the quota.
@@ -37,13 +38,14 @@ afterEach(async () => {
 test('a member under repair raises no alarm, neither for a write nor by itself', async () => {
   const submit = vi.spyOn(node.replica, 'submit')
 
-  expect(await client.call('KV/Put', { key: 'aw==' })).toMatchObject({ error: { code: grpcCodes.unavailable } })
+  expect(await client.call('KV/Put', { key: btoa('k') })).toMatchObject({ error: { code: grpcCodes.unavailable } })
   node.etcd.space.tick()
 
   expect(submit).not.toHaveBeenCalled()
 })
 
 test('a member under repair sends no snapshot, which could predate authentication', async () => {
+  // This metadata asks for the member's own state, without a read through the leader.
   const stream = client.stream('Maintenance/Snapshot', { 'synod-serializable': 'true' })
 
   stream.send({})

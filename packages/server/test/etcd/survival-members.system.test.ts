@@ -43,13 +43,13 @@ const allowedCodes = new Set<number>([
 
 /** Writes a key, and checks that every member is still running and has the same hash at that revision. */
 async function expectSameHashes(): Promise<void> {
-  const put = await cluster.ask(1, 'KV/Put', { key: 'c3RpbGw=', value: 'aGVyZQ==' })
-  const { revision } = Object(put['header']) as { revision: string }
+  const put = await cluster.ask(1, 'KV/Put', { key: btoa('still'), value: btoa('here') })
+  const { revision } = put['header'] as { revision: string }
 
   const hashes: string[] = []
   for (const member of [1, 2, 3]) {
     // The read waits for the last write, so the hash includes it.
-    await cluster.ask(member, 'KV/Range', { key: 'c3RpbGw=' })
+    await cluster.ask(member, 'KV/Range', { key: btoa('still') })
     const { hash, hashRevision, compactRevision = '0' } = await cluster.ask(member, 'Maintenance/HashKV', { revision })
     expect(hashRevision).toBe(revision)
     hashes.push(JSON.stringify({ hash, hashRevision, compactRevision }))
@@ -87,6 +87,7 @@ test('every enum in a transaction, and transactions 200 and 20,000 deep', async 
 test('random bytes in place of each request', async () => {
   for (const { path } of methods) {
     for (const length of [1, 7, 60, 2000]) {
+      // Pseudo-random bytes that the test's seed reproduces.
       const bytes = createHash('shake128', { outputLength: length }).update(`${testSeed()} ${path} ${length}`).digest()
       expect(allowedCodes, `${path} ${bytes.toString('hex')}`).toContain(await codeOf(path, bytes))
     }

@@ -8,38 +8,53 @@ import { RealNode } from '../fixtures/real-node.ts'
 // do not cover them. Method: the rules in etcd's sources (v3rpc/key.go, txn/txn.go, mvcc/kvstore.go), tested on a
 // member. An empty store has revision 1, and each transaction that writes adds one.
 
-const base64 = (text: string): string => Buffer.from(text).toString('base64')
-const put = (key: string): Json => ({ requestPut: { key: base64(key), value: base64('v') } })
-const remove = (key: string, end = ''): Json => ({ requestDeleteRange: { key: base64(key), rangeEnd: base64(end) } })
+const put = (key: string): Json => ({ requestPut: { key: btoa(key), value: btoa('v') } })
+const remove = (key: string, end = ''): Json => ({ requestDeleteRange: { key: btoa(key), rangeEnd: btoa(end) } })
 const nested = (...success: Json[]): Json => ({ requestTxn: { success } })
 const compacted = {
   error: { code: grpcCodes.outOfRange, message: 'etcdserver: mvcc: required revision has been compacted' },
 }
 
-test('the same transactions are accepted and refused as in etcd', async () => {
+const readAtNegativeRevision = { requestRange: { key: btoa('k'), revision: '-1' } }
+
+/** Starts a member, and returns the calls that the tests make. */
+async function startMember() {
   const node = await new RealNode().start()
   onTestFinished(() => node.stop())
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
-  const txn = async (...success: Json[]): Promise<unknown> => client.call('KV/Txn', { success })
-  const getKey = async (): Promise<unknown> => client.call('KV/Range', { key: base64('k') })
-  const readAtNegativeRevision = { requestRange: { key: base64('k'), revision: '-1' } }
+  return {
+    txn: async (...success: Json[]): Promise<Json> => client.call('KV/Txn', { success }),
+    get: async (key: string): Promise<Json> => client.call('KV/Range', { key: btoa(key) }),
+    compact: async (revision: string): Promise<Json> => client.call('KV/Compact', { revision }),
+  }
+}
 
-  // Before the first compaction, a negative revision may be read, and revision 0 may be compacted.
+test('a negative revision may be read, and revision 0 may be compacted, only until a real compaction', async () => {
+  const { txn, get, compact } = await startMember()
+
   expect(await txn(put('k'), readAtNegativeRevision)).toMatchObject({ succeeded: true })
-  expect(await client.call('KV/Compact', { revision: '0' })).toMatchObject({ header: { revision: '2' } })
+  expect(await compact('0')).toMatchObject({ header: { revision: '2' } })
 
-  // A put may overlap an open-ended deletion (its end is '\0'), or a deletion in another nested transaction.
+  // The response's header has the current revision, not the compacted one.
+  await txn(remove('k'))
+  expect(await compact('2')).toMatchObject({ header: { revision: '3' } })
+
+  expect(await compact('0')).toMatchObject(compacted)
+  expect(await txn(put('k'), readAtNegativeRevision)).toMatchObject(compacted)
+  // The refused transaction has written nothing.
+  expect(await get('k')).not.toHaveProperty('kvs')
+})
+
+test('a put may overlap an open-ended deletion, or a deletion in another nested transaction', async () => {
+  const { txn, get } = await startMember()
+  await txn(put('k'))
+
+  // The range end '\0' selects all keys from 'a' on. So the key is deleted, and then created anew.
   expect(await txn(remove('a', '\0'), put('k'))).toMatchObject({ succeeded: true, header: { revision: '3' } })
-  expect(await getKey()).toMatchObject({ kvs: [{ createRevision: '3', version: '1' }] })
+  expect(await get('k')).toMatchObject({ kvs: [{ createRevision: '3', version: '1' }] })
 
   expect(await txn(nested(put('k')), nested(remove('k')))).toMatchObject({ succeeded: true, header: { revision: '4' } })
-  expect(await getKey()).not.toHaveProperty('kvs')
-
-  // After a compaction, revision 0 and the negative revision are refused, and the refused transaction writes nothing.
-  expect(await client.call('KV/Compact', { revision: '2' })).toMatchObject({ header: { revision: '4' } })
-  expect(await client.call('KV/Compact', { revision: '0' })).toMatchObject(compacted)
-  expect(await txn(put('k'), readAtNegativeRevision)).toMatchObject(compacted)
-  expect(await getKey()).not.toHaveProperty('kvs')
+  expect(await get('k')).not.toHaveProperty('kvs')
 })

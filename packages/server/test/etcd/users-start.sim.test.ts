@@ -21,8 +21,8 @@ test.each([
   simulateMembers(3, flags, async (cluster) => {
     const { id: idOfThird } = cluster.member(3)
     // Two puts reach revision 3, so that the compaction below would be valid.
-    await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
-    await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
+    await cluster.ask(1, 'KV/Put', { key: btoa('k'), value: btoa('v') })
+    await cluster.ask(1, 'KV/Put', { key: btoa('k'), value: btoa('v') })
 
     // Enable authentication while member 3 is down, and then stop the others.
     await cluster.member(3).stop(stopGraceMs)

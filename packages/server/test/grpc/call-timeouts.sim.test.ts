@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { GrpcChannel, GrpcServer } from '../../../synod/src/grpc/index.ts'
@@ -12,7 +13,8 @@ import { simulate } from './simulate.ts'
 //
 // There are two sample services. `start` serves `/t.T/`, whose `Echo` responds at once, and whose `Keep` never does.
 // `startStreaming` serves `/t.S/`: its `Unary` and its stream `Echo` respond at once, and its stream `Hold` never does.
-// `handlers.calls` has the calls of `Hold`, and `handlers.seen` says how each stream has ended.
+// `handlers.calls` has the calls of `Hold`, and `handlers.seen` says how each stream has ended. `open` starts a stream,
+// and `eventually` waits for a condition.
 
 const deadlineExceeded = 4
 const unavailable = 14
@@ -72,16 +74,14 @@ test('a drain waits for a connection that was handed over, and closes it after t
   simulate(async () => {
     // The gRPC server hands connections that are not HTTP/2 to `other`, here an HTTP/1.1 server.
     const http = createServer()
-    const { server, port } = await start(
-      {},
-      {
-        other(socket, firstBytes) {
-          socket.unshift(firstBytes)
-          http.emit('connection', socket)
-          socket.resume()
-        },
-      },
-    )
+    const other = (socket: Socket, firstBytes: Uint8Array): void => {
+      socket.unshift(firstBytes)
+      http.emit('connection', socket)
+      socket.resume()
+    }
+    const defaultLimits = {}
+    const { server, port } = await start(defaultLimits, { other })
+    // `dial` opens a plain socket.
     const wire = dial(port)
     // The announced body never comes.
     wire.socket.write('POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\n')
@@ -101,6 +101,7 @@ test("a call's duration is recorded when it ends, and not before", () =>
     const { server, handlers, channel } = await startStreaming()
     const held = open(channel, '/t.S/Hold')
     await eventually(() => handlers.calls.length === 1)
+    // A histogram of the method's durations, in seconds.
     const durations = server.counters.methods.find(({ path }) => path === '/t.S/Hold')?.handling
     const count = (): number | undefined => durations?.counts.reduce((sum, bucket) => sum + bucket, 0)
     expect(count()).toBe(0)

@@ -34,14 +34,15 @@ test('a member exports every metric in the alerts and the dashboard', async () =
   const cluster = await new RealCluster({ ...settings, backupDir: join(folder.path, 'backups') }).start(1)
   onTestFinished(async () => cluster.stop())
 
+  const port = Number(new URL(cluster.member(1).url).port)
+  const { text } = await askHttp(port, 'GET', '/metrics')
+  const { types } = readMetrics(text)
   // A histogram is queried by its buckets.
-  const { text } = await askHttp(Number(new URL(cluster.member(1).url).port), 'GET', '/metrics')
-  const exported = new Set(
-    [...readMetrics(text).types].map(([name, type]) => (type === 'histogram' ? `${name}_bucket` : name)),
-  )
+  const exported = new Set([...types].map(([name, type]) => (type === 'histogram' ? `${name}_bucket` : name)))
 
   // Every selector has a job label, so each metric name is followed by a brace.
-  const expressions = [...rules, ...panels.flatMap(({ targets = [] }) => targets)].map(({ expr }) => expr)
+  const panelQueries = panels.flatMap(({ targets = [] }) => targets)
+  const expressions = [...rules, ...panelQueries].map(({ expr }) => expr)
   const named = new Set(expressions.join('\n').match(/\w+(?=\{)/g))
 
   expect(named.size).toBeGreaterThan(30)

@@ -54,7 +54,8 @@ test('the pods take different random walks, as many as configured', async () => 
   // `generated` counts the states that a pod has visited, and `ends` its finished walks.
   const [first, second] = pods.map(({ stdout }) => JSON.parse(stdout) as { generated: number; ends: number })
   expect(first?.generated).not.toBe(second?.generated)
-  expect([first?.ends, second?.ends]).toEqual([3, 3])
+  expect(first?.ends).toBe(3)
+  expect(second?.ends).toBe(3)
 })
 
 test('each pod keeps the violation that its walks have found', async () => {

@@ -15,16 +15,16 @@ const models = fileURLToPath(new URL('.', import.meta.resolve('kubernetes-models
 const read = (name: string): string => readFileSync(join(root, 'packaging', name), 'utf8')
 const files = readdirSync(join(root, 'packaging')).filter((name) => name.endsWith('.yaml'))
 
-/** Pairs of a correct text in campaign.yaml and a typo for it. */
+/** Each replaces a text in a copy of campaign.yaml, which is compiled under `name`. */
 const typos = [
-  ['completionMode:', 'completionMod:'],
-  ['completionMode: Indexed', 'completionMode: Index'],
-  ['podFailurePolicy:', 'podFailurPolicy:'],
-  ['action: FailIndex', 'action: FailedIndex'],
-  ['containerName:', 'container:'],
-  ['completions: 100', 'completions: many'],
-  ['apiVersion: batch/v1', 'apiVersion: batch/v2'],
-] as const
+  { right: 'completionMode:', wrong: 'completionMod:' },
+  { right: 'completionMode: Indexed', wrong: 'completionMode: Index' },
+  { right: 'podFailurePolicy:', wrong: 'podFailurPolicy:' },
+  { right: 'action: FailIndex', wrong: 'action: FailedIndex' },
+  { right: 'containerName:', wrong: 'container:' },
+  { right: 'completions: 100', wrong: 'completions: many' },
+  { right: 'apiVersion: batch/v1', wrong: 'apiVersion: batch/v2' },
+].map(({ right, wrong }, i) => ({ right, wrong, name: `typo-${i}` }))
 
 /** Returns TypeScript that compiles only if each document of the manifest matches the schema for its kind. */
 function programOf(yaml: string): string {
@@ -42,15 +42,16 @@ let compilerErrors: string[]
 // Run the compiler once for all tests. Each error line starts with the name of its file.
 beforeAll(async () => {
   using folder = temporaryFolder()
-  const texts = [
-    ...files.map((name) => [name, read(name)] as const),
-    ...typos.map(([right, wrong], i) => [`typo-${i}`, read('campaign.yaml').replace(right, wrong)] as const),
+  const manifests = [
+    ...files.map((name) => ({ name, yaml: read(name) })),
+    ...typos.map(({ name, right, wrong }) => ({ name, yaml: read('campaign.yaml').replace(right, wrong) })),
   ]
-  for (const [name, yaml] of texts) writeFileSync(join(folder.path, `${name}.mts`), programOf(yaml))
+  for (const { name, yaml } of manifests) writeFileSync(join(folder.path, `${name}.mts`), programOf(yaml))
 
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext', '--lib', 'es2022']
-  const args = [...options, ...texts.map(([name]) => `${name}.mts`)]
+  const args = [...options, ...manifests.map(({ name }) => `${name}.mts`)]
   const { stdout } = await new Running(join(root, 'node_modules/.bin/tsc'), args, { directory: folder.path }).ended()
+  // Indented lines only continue the previous error.
   compilerErrors = stdout.split('\n').filter((line) => /^\S/.test(line))
 })
 
@@ -58,6 +59,6 @@ test(`the schema of Kubernetes accepts ${files.join(', ')}`, () => {
   expect(compilerErrors.filter((line) => !line.startsWith('typo-'))).toEqual([])
 })
 
-test.each(typos.map(([, wrong], i) => [wrong, i] as const))('it refuses %s', (_, i) => {
-  expect(compilerErrors.filter((line) => line.startsWith(`typo-${i}.`))).toHaveLength(1)
+test.each(typos)('the schema refuses $wrong', ({ name }) => {
+  expect(compilerErrors.filter((line) => line.startsWith(`${name}.`))).toHaveLength(1)
 })

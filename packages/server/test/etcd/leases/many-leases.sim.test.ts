@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { simulateMembers } from '../fixtures/simulated-cluster.ts'
-import type { SimulatedCluster } from '../fixtures/simulated-cluster.ts'
+import { simulateMembers } from '../../fixtures/simulated-cluster.ts'
+import type { SimulatedCluster } from '../../fixtures/simulated-cluster.ts'
 
 // Goal: leases expire by the thousands, and delete exactly their keys (etcd#9360, #12105, #8097). Method: simulated
 // members. `npm run bench -- etcd --rows "leases expire"` measures how long the puts take meanwhile.
@@ -39,6 +39,7 @@ async function keysLeft(cluster: SimulatedCluster, member: number, { name }: Lea
   const range = { key: btoa(`${name}/`), rangeEnd: btoa(`${name}0`), countOnly: true }
   const response = await cluster.ask(member, 'KV/Range', range)
   expect(response).toHaveProperty('header')
+  // The client omits a count of 0.
   return Number(response['count'] ?? 0)
 }
 
@@ -51,7 +52,7 @@ async function renewKept(cluster: SimulatedCluster, member: number, signal: Abor
 
     const renewals: string[] = []
     while (renewals.length < ids.length) {
-      const { ID, TTL } = Object(await stream.next())
+      const { ID, TTL } = (await stream.next()) as { ID: string; TTL: string }
       renewals.push(`${ID}: ${TTL}`)
     }
     expect(renewals).toEqual(ids.map((id) => `${id}: ${kept.ttl}`))

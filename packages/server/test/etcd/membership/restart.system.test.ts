@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { runHere } from '../fixtures/processes.ts'
-import { RealCluster } from '../fixtures/real-cluster.ts'
+import { runHere } from '../../fixtures/processes.ts'
+import { RealCluster } from '../../fixtures/real-cluster.ts'
 
 // Goal: a member that restarts claims no more of the membership than its disk supports. Method: members on real disks.
 // They are numbered from 1. `cluster.plan()` prepares a further member, and `cluster.join` starts it.
@@ -21,7 +21,10 @@ test('an added member that has lost its disk cannot rejoin under its old ID, wha
   const third = await cluster.plan()
   await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [third.peerUrl] })
   await cluster.join(third)
-  await cluster.until(async () => (await membersOf(cluster)).filter(({ isLearner }) => isLearner !== true).length === 3)
+  await cluster.until(async () => {
+    const voters = (await membersOf(cluster)).filter(({ isLearner }) => isLearner !== true)
+    return voters.length === 3
+  })
 
   await third.stop()
   third.wipe()
@@ -48,8 +51,8 @@ test('a member that starts alone lists the newest membership in its log, but not
   expect(members).toContainEqual(expect.objectContaining({ name: 'm2', clientURLs: [second.url] }))
   expect(members).not.toContainEqual(expect.objectContaining({ ID: removed }))
 
+  // Without a majority, the list is not confirmed, and the command says so. `runHere` runs `synod` in this process.
   const endpoints = ['--endpoints', first.url]
-  // Without a majority, the list is not confirmed, and the command says so.
   const listed = await runHere(['member', 'list', '--command-timeout', '3s', ...endpoints])
   expect(listed).toMatchObject({ code: 0, stderr: expect.stringMatching(/may be stale/) as string })
   const serializable = await runHere(['member', 'list', '--serializable', ...endpoints])

@@ -1,0 +1,87 @@
+import { simpleMembership } from 'synod/internal/core'
+import { writeContact } from 'synod/internal/member'
+import { expect, test, vi } from 'vitest'
+import { publishedFeatures } from '../../../src/etcd/cluster/features.ts'
+import {
+  startBeforeUpgrade,
+  startCheckpointingNode,
+  type CheckpointingNode,
+} from '../../fixtures/leases/checkpointing-node.ts'
+
+// Goal: lease checkpoints cost few log entries, and delay few renewals. With a checkpoint, the leader tells its
+// successors how much time has passed and which leases were renewed. A listed lease may then be renewed for a minute
+// without another write.
+//
+// Method: `wait` advances a fake clock by milliseconds, and `replica.index` counts the log entries. `renew` returns the
+// number of acknowledged renewals. `lessor.renewHere` returns the TTL if a renewal needs no write, and `lessor.ask`
+// serves those that do.
+
+/** Lets a minute of the term pass. Early in a term, the leader would write a checkpoint at almost every tick. */
+async function ageTerm(node: CheckpointingNode): Promise<void> {
+  await node.wait(60_000, { step: 60_000 })
+}
+
+test('the first renewals of new leases do not wait for the log', async () => {
+  const node = await startCheckpointingNode()
+  await ageTerm(node)
+  await node.grant({ ttlSeconds: 600, count: 5 })
+
+  for (let id = 1n; id <= 5n; id++) {
+    expect(node.lessor.renewHere(id)).toBe(600)
+    await node.wait(1000)
+  }
+})
+
+test('an idle cluster writes nothing without leases, and little for a long one', async () => {
+  const node = await startCheckpointingNode()
+
+  const before = node.replica.index
+  await node.wait(600_000, { step: 10_000 })
+  expect(node.replica.index).toBe(before)
+
+  await node.grant({ ttlSeconds: 3600 })
+  await node.wait(600_000, { step: 10_000 })
+  // The grant, and at most one checkpoint in each of the 10 minutes.
+  expect(node.replica.index - before).toBeLessThanOrEqual(1 + 10)
+})
+
+test('leases that are renewed all the time cost two entries a minute, and no renewal waits', async () => {
+  const node = await startCheckpointingNode()
+  await node.grant({ ttlSeconds: 30, count: 200 })
+  const before = node.replica.index
+  const ask = vi.spyOn(node.lessor, 'ask')
+
+  expect(await node.renew({ count: 200 })).toBe(200)
+  while (node.now < 180_000) {
+    await node.wait(10_000, { step: 5000 })
+    expect(await node.renew({ count: 200 })).toBe(200)
+  }
+
+  expect(ask).not.toHaveBeenCalled()
+  // Two entries in each of the three minutes, and one to spare.
+  expect(node.replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
+})
+
+test('nothing new is written until every member supports it', async () => {
+  const node = await startBeforeUpgrade()
+  /** Adds a second member, which has published these features. */
+  const publish = (supported: readonly string[]): void => {
+    const contacts = { other: writeContact({ features: supported }) }
+    node.replica.membership = { ...simpleMembership([node.replica.self, 'other']), contacts }
+  }
+
+  // The other member runs an older release, so the level stays 0, and the grant is the only write.
+  publish(['users'])
+  const submit = vi.spyOn(node.replica, 'submit')
+  await node.upgrade()
+  await node.grant({ ttlSeconds: 10 })
+  await node.wait(5000)
+
+  expect(await node.renew()).toBe(1)
+  expect(submit).toHaveBeenCalledTimes(1)
+  expect(node.etcd.member.store.level).toBe(0)
+
+  publish(publishedFeatures())
+  await node.upgrade()
+  expect(node.etcd.member.store.level).toBe(2)
+})
