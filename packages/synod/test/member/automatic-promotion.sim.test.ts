@@ -1,17 +1,17 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { NodeId } from '../../src/core/index.ts'
-import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
+import { electionTimeout, HealthCluster } from '../fixtures/health-cluster.ts'
 
 // Goal: a learner becomes a voter by itself only if it is healthy, and the new voters can commit. Method: whole members
-// on virtual disks and links. `timeout` is the election timeout, and the members' health conditions are mocked.
+// on virtual disks and links. The members' health conditions are mocked.
 
 function votersOf(cluster: HealthCluster): readonly NodeId[] {
-  return cluster.present(cluster.leading).status.membership.voters
+  return cluster.present(cluster.leaderId).status.membership.voters
 }
 
 /** Adds `d` as a voter. It is a learner until the leader promotes it. */
 function addVoter(cluster: HealthCluster): void {
-  expect(cluster.change(cluster.leading, { type: 'addVoter', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
+  expect(cluster.change(cluster.leaderId, { type: 'addVoter', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
   cluster.add('d')
   cluster.start('d')
 }
@@ -22,11 +22,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     addVoter(cluster)
     const condition = vi.spyOn(cluster.present('d').health.own, 'condition', 'get').mockReturnValue('blocked')
 
-    cluster.run(10 * timeout)
+    cluster.run(10 * electionTimeout)
     expect(votersOf(cluster)).not.toContain('d')
 
     condition.mockRestore()
-    cluster.run(2 * timeout)
+    cluster.run(2 * electionTimeout)
     expect(votersOf(cluster)).toContain('d')
   })
 
@@ -40,7 +40,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
       vi.spyOn(cluster.present(id).health.own, 'condition', 'get').mockReturnValue(given.condition)
 
     addVoter(cluster)
-    cluster.run(10 * timeout)
+    cluster.run(10 * electionTimeout)
 
     expect(votersOf(cluster).includes('d')).toBe(given.isPromoted)
   })

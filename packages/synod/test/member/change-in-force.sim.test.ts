@@ -12,22 +12,26 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 type Outcome = Parameters<ChangeAnswer>[0]
 
+interface ChangeScenario {
+  readonly askedMembers: readonly NodeId[]
+  readonly changes: readonly MembershipChange[]
+  readonly switchedOff: readonly NodeId[]
+}
+
 /**
- * Requests the changes at each of `askedMembers`. Cuts the power of `victims` as soon as the first asked member
+ * Requests the changes at each of `askedMembers`. Cuts the power of `switchedOff` as soon as the first asked member
  * responds. Returns that response, which has an `index` if the change succeeded.
  */
 function changeAndSwitchOff(
   cluster: TallyCluster,
-  askedMembers: readonly NodeId[],
-  changes: readonly MembershipChange[],
-  victims: readonly NodeId[],
+  { askedMembers, changes, switchedOff }: ChangeScenario,
 ): Outcome | undefined {
   const outcomes: Outcome[] = []
   for (const id of askedMembers)
     cluster.act(id, () => cluster.present(id).change(changes, (outcome) => outcomes.push(outcome)))
   cluster.run(20_000, () => outcomes.length > 0)
 
-  for (const id of victims) cluster.powerCut(id)
+  for (const id of switchedOff) cluster.powerCut(id)
   return outcomes[0]
 }
 
@@ -39,6 +43,7 @@ function startCluster(cluster: TallyCluster): TallyCluster {
 }
 
 const roles = ['leader', 'follower'] as const
+/** Each combination of the role of the member that leaves and the role of the one that is asked for the change. */
 const situations = roles.flatMap((leaving) => roles.map((asked) => ({ leaving, asked })))
 
 describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
@@ -48,7 +53,11 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
       const ids = { leader: cluster.leader() ?? '', follower: cluster.followers()[0] ?? '' }
       const survivor = leaving === 'leader' ? ids.follower : ids.leader
 
-      const outcome = changeAndSwitchOff(cluster, [ids[asked]], [{ type, id: ids[leaving] }], [ids[leaving]])
+      const outcome = changeAndSwitchOff(cluster, {
+        askedMembers: [ids[asked]],
+        changes: [{ type, id: ids[leaving] }],
+        switchedOff: [ids[leaving]],
+      })
 
       expect(outcome).toHaveProperty('index')
       expect(cluster.put(survivor, 4)).toBeTypeOf('number')
@@ -64,11 +73,13 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
       // Demote one of the four, which leaves three voters, and a learner that can replace two of them.
       cluster.change(leader, { type: 'demote', id: learner })
       cluster.run(1000)
+
       const victims = leaving === 'leader' ? [leader, first] : [first, second]
       const removals = victims.map((id) => ({ type: 'remove', id }) as const)
       const changes = [...removals, { type: 'promote', id: learner } as const]
 
-      const outcome = changeAndSwitchOff(cluster, [asked === 'leader' ? leader : first], changes, victims)
+      const askedMembers = [asked === 'leader' ? leader : first]
+      const outcome = changeAndSwitchOff(cluster, { askedMembers, changes, switchedOff: victims })
       // The promoted learner may first need a snapshot, which would leave its write without a response.
       cluster.run(2000)
 
@@ -84,7 +95,11 @@ test.each(roles)('with pbft, four voters tolerate a failure once the removal of 
   const removed = leaving === 'leader' ? 'a' : 'e'
 
   // Member d fails at the same moment as the removed one is switched off.
-  const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: removed }], [removed, 'd'])
+  const outcome = changeAndSwitchOff(cluster, {
+    askedMembers: cluster.members,
+    changes: [{ type: 'remove', id: removed }],
+    switchedOff: [removed, 'd'],
+  })
 
   expect(outcome).toHaveProperty('index')
   expect(cluster.put('b', 4)).toBeTypeOf('number')
@@ -97,7 +112,11 @@ test.each(['a', 'b', 'c', 'e'])(
     const survivors = ['a', 'b', 'c', 'e'].filter((id) => id !== down)
 
     // All members lose power when the removal of d is acknowledged. Only three of the remaining four return.
-    const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: 'd' }], cluster.members)
+    const outcome = changeAndSwitchOff(cluster, {
+      askedMembers: cluster.members,
+      changes: [{ type: 'remove', id: 'd' }],
+      switchedOff: cluster.members,
+    })
     for (const id of survivors) cluster.start(id)
     cluster.run(2000)
 

@@ -2,16 +2,19 @@ import { expect, test } from 'vitest'
 import type { VirtualDisk } from '../../src/simulator/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// A damaged snapshot file is replaced, both on a leader that must send it and on a follower that must load it.
+//
+// The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
+// member. `run(ms, until)` returns whether `until` became true in that time.
 
 /** The bytes of a snapshot file that the tests damage. */
 const damaged = { offset: 60, bytes: 8 }
+/** Once a leader has discarded this many entries, a follower that was isolated at the start needs a snapshot. */
+const discardedEntries = 100
 
-// Goal: a damaged snapshot does not block a majority. The next regular snapshot needs more commits, which may need the
-// follower that is waiting for this one. Method: the leader has compacted its log beyond a follower, its snapshot is
-// damaged, and the third member is partitioned.
+// The leader cannot wait for its next regular snapshot. That needs more commits, which may need the follower that is
+// waiting for this one.
 test.each<{ damage: string; inflict: (disk: VirtualDisk, name: string) => void }>([
   { damage: 'cannot be read', inflict: (disk, name) => void disk.spoil(name, damaged.offset) },
   { damage: 'is corrupt', inflict: (disk, name) => disk.corrupt(name, damaged.offset, damaged.bytes) },
@@ -24,9 +27,9 @@ test.each<{ damage: string; inflict: (disk: VirtualDisk, name: string) => void }
   // The leader discards entries that one follower lacks, so that follower will need the snapshot.
   cluster.isolate(lagging)
   let lastValue = 0
-  while (cluster.present(leader).status.compacted < 100) {
+  while (cluster.present(leader).status.compacted < discardedEntries) {
     lastValue++
-    cluster.puts(lastValue, lastValue, () => leader)
+    cluster.putsAt(leader, lastValue, lastValue)
   }
 
   // From now on, nothing can be committed without the lagging follower.
@@ -48,7 +51,7 @@ test('a member that restarts during its repair fetches a snapshot again, althoug
 
   // The follower catches up from the leader's snapshot, so both have a file of the same name.
   cluster.isolate(follower)
-  for (let value = 1; leader.status.compacted < 100; value++) cluster.puts(value, value)
+  for (let value = 1; leader.status.compacted < discardedEntries; value++) cluster.puts(value, value)
   cluster.heal()
   cluster.run(1000)
   const { snapshot } = cluster.present(follower).status

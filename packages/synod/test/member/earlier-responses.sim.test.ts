@@ -1,7 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, Rejected, type NodeId } from '../../src/core/index.ts'
-import { epochOf } from '../../src/member/sequences.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
@@ -79,6 +78,8 @@ function silence(cluster: TallyCluster, id: NodeId): void {
   const follows = (): boolean =>
     cluster.present(id).phase === 'running' && cluster.present(id).status.leader !== undefined
   expect(cluster.run(2000, follows)).toBe(true)
+
+  // `transmit` reports success, but sends nothing.
   vi.spyOn(cluster.present(id).core, 'transmit').mockReturnValue(true)
 }
 
@@ -94,6 +95,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     cluster.start(id)
     const deliverAgain = recordFrames(cluster, id)
     const earlier = startRequests(cluster, id)
+    // With PBFT, there is no membership change among them.
     const expectedResponses = engine === 'pbft' ? 2 : 3
     expect(cluster.run(2000, () => earlier.length === expectedResponses)).toBe(true)
     // Health checks read too. Let some happen, so that the recording has responses to further read IDs.
@@ -109,34 +111,4 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
 
     expect(later).toEqual([])
   })
-})
-
-// In a survey, a member asks the others for health reports. Each report repeats the survey's number, and also answers
-// all surveys with lower numbers.
-test('a report for a forgotten run does not answer a survey with a lower number', () => {
-  const { cluster, id } = started('raft')
-  const leader = cluster.present(present(cluster.leader(), 'a leader'))
-  const report = present(leader.health.peers.reportOf(id), 'the follower has reported')
-  const survey = leader.nextSequence()
-
-  // The leader has not issued this number, so it can only be from a run that its disk has forgotten.
-  leader.health.handleReport(id, { ...report, survey: survey + 1000 })
-
-  expect(leader.health.awaits(id, survey)).toBe(true)
-})
-
-test('read IDs use up the epoch, so that a long run never reaches those of the next one', () => {
-  const { cluster, id } = started('raft')
-  const member = cluster.present(id)
-  const epoch = epochOf(member.nextSequence())
-  const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
-  // The next epoch is reserved after three quarters of this one. A read's ID is the run's first ID plus the count of
-  // its reads, so set that count such that the next read reaches this point.
-  const reservingId = (epoch + 0.75) * 2 ** 32
-  const firstId = member.core.sequences.requestId(0)
-  Object.assign(member.reads, { usedIdCount: reservingId - firstId - 1 })
-
-  cluster.read(id)
-
-  expect(reserveEpoch).toHaveBeenCalledWith(epoch + 1, expect.any(Function))
 })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../src/core/index.ts'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
@@ -15,15 +16,10 @@ function started(): TallyCluster {
   return cluster
 }
 
-/** Writes the numbers from `from` to `to`, one at a time. */
-function putEach(cluster: TallyCluster, from: number, to: number): void {
-  for (let value = from; value <= to; value++) cluster.puts(value, value)
-}
-
 test('members keep a short log tail while all are caught up', () => {
   const cluster = started()
 
-  putEach(cluster, 1, 1000)
+  cluster.puts(1, 1000)
 
   for (const id of cluster.nodes.keys()) {
     const { status, journal } = cluster.present(id)
@@ -36,14 +32,14 @@ test('members keep a short log tail while all are caught up', () => {
 test('a leader keeps the entries that a follower lacks, so it needs no snapshot', () => {
   const cluster = started()
   const [away = 'b'] = cluster.followers()
-  putEach(cluster, 1, 300)
+  cluster.puts(1, 300)
   const { lastIndex } = cluster.present(away).status
 
   cluster.kill(away)
-  putEach(cluster, 301, 1200)
+  cluster.puts(301, 1200)
 
-  const leader = [...cluster.nodes.keys()].find((id) => id !== away && cluster.present(id).status.leading)
-  const { compacted, snapshot } = cluster.present(leader ?? away).status
+  const leader = present(cluster.leader(), 'a leader')
+  const { compacted, snapshot } = cluster.present(leader).status
   // The leader has taken snapshots far beyond the follower's log, and still has every entry that the follower lacks.
   expect(snapshot?.index).toBeGreaterThan(1000)
   expect(compacted).toBeLessThanOrEqual(lastIndex)

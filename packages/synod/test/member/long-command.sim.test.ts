@@ -14,10 +14,10 @@ const nodes = ['a', 'b', 'c']
 /** Counts all keys. In etcd's API, the range from "\0" to "\0" means the whole store. */
 const everything = rangeOf(bytes('\0'), { rangeEnd: bytes('\0'), countOnly: true })
 
-/** Three members with a store each. `answers` lists the responses as "name: result", where a read counts the keys. */
-class Cluster {
+/** Three members with a store each. `responses` has an entry "name: result", where a read counts the keys. */
+class StoreCluster {
   readonly machines = new Map<NodeId, ReplicatedStore>()
-  readonly answers: string[] = []
+  readonly responses: string[] = []
   readonly world = new MemberWorld<RaftMessage, RaftDurable, StoreContext>(
     {
       seed: 3,
@@ -44,26 +44,27 @@ class Cluster {
 
   private context(name: string, id: NodeId): StoreContext {
     return {
-      applied: ({ type }) => void this.answers.push(`${name}: ${type}`),
+      applied: ({ type }) => void this.responses.push(`${name}: ${type}`),
       readable: () => {
         const found = this.machines.get(id)?.store.range(everything)
-        this.answers.push(`${name}: ${found?.type === 'range' ? found.count : 'error'}`)
+        this.responses.push(`${name}: ${found?.type === 'range' ? found.count : 'error'}`)
       },
-      failed: (error) => void this.answers.push(`${name}: ${error.message}`),
+      failed: (error) => void this.responses.push(`${name}: ${error.message}`),
     }
   }
 
-  submit(name: string, operation: Operation): void {
+  submitAtLeader(name: string, operation: Operation): void {
     const out = new Writer()
     encodeOperation(out, operation)
     this.world.member(this.leader)?.submit(out.control.slice(0, out.length), this.context(name, this.leader))
   }
 
-  read(name: string, id: NodeId): void {
+  countKeys(name: string, id: NodeId): void {
     this.world.member(id)?.read(this.context(name, id))
   }
 
-  run(until: () => boolean): void {
+  /** Runs the simulation, and throws if the condition is not met within five seconds. */
+  runUntil(until: () => boolean): void {
     if (!this.world.run(5000, until)) throw new Error('it did not happen')
   }
 
@@ -72,11 +73,11 @@ class Cluster {
   }
 }
 
-function clusterWithFiftyKeys(): Cluster {
-  const cluster = new Cluster()
-  for (let i = 0; i < 50; i++) cluster.submit('put', putOf(bytes(`key${i}`), bytes('v')))
-  cluster.run(() => cluster.answers.length === 50)
-  cluster.answers.length = 0
+function clusterWithFiftyKeys(): StoreCluster {
+  const cluster = new StoreCluster()
+  for (let i = 0; i < 50; i++) cluster.submitAtLeader('put', putOf(bytes(`key${i}`), bytes('v')))
+  cluster.runUntil(() => cluster.responses.length === 50)
+  cluster.responses.length = 0
   return cluster
 }
 
@@ -87,16 +88,16 @@ test('reads and writes during a long deletion come after it, and the members agr
   const cluster = clusterWithFiftyKeys()
 
   // Operations that are submitted together are batched into one command, which is one entry of the log.
-  cluster.submit('delete', deletion)
-  cluster.submit('same command', putOf(bytes('key1'), bytes('new')))
-  cluster.run(() => cluster.isDeleting)
-  cluster.read('read', cluster.leader)
-  cluster.submit('next command', putOf(bytes('key2'), bytes('new')))
-  cluster.run(() => cluster.answers.length === 4)
+  cluster.submitAtLeader('delete', deletion)
+  cluster.submitAtLeader('same command', putOf(bytes('key1'), bytes('new')))
+  cluster.runUntil(() => cluster.isDeleting)
+  cluster.countKeys('read', cluster.leader)
+  cluster.submitAtLeader('next command', putOf(bytes('key2'), bytes('new')))
+  cluster.runUntil(() => cluster.responses.length === 4)
 
-  expect(cluster.answers.slice(0, 2)).toEqual(['delete: deleteRange', 'same command: put'])
+  expect(cluster.responses.slice(0, 2)).toEqual(['delete: deleteRange', 'same command: put'])
   // The read may come before or after the second put, but finds none of the deleted keys.
-  expect(cluster.answers.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
+  expect(cluster.responses.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
 
   // `hashKv(0)` starts to hash a store at its current revision, or returns an error.
   const hashes = (): unknown[] =>
@@ -104,45 +105,46 @@ test('reads and writes during a long deletion come after it, and the members agr
       const hashing = cluster.machines.get(id)?.store.hashKv(0)
       return hashing !== undefined && 'finish' in hashing ? hashing.finish() : hashing
     })
-  cluster.run(() => new Set(hashes()).size === 1)
+  cluster.runUntil(() => new Set(hashes()).size === 1)
   expect(nodes.map((id) => cluster.machines.get(id)?.store.tree.count)).toEqual([2, 2, 2])
 })
 
 test('a read at any moment sees all keys of a long deletion, or none', () => {
   const cluster = clusterWithFiftyKeys()
 
-  cluster.world.schedule.after(20, () => cluster.submit('delete', deletion))
-  for (let i = 0; i < 200; i++)
-    for (const id of nodes) cluster.world.schedule.after(i / 2, () => cluster.read('read', id))
-  // There are 600 reads and one deletion.
-  cluster.run(() => cluster.answers.length === 601)
+  // Each member gets a read every half millisecond for 100 ms, and the deletion begins after 20 ms.
+  const readsPerMember = 200
+  cluster.world.schedule.after(20, () => cluster.submitAtLeader('delete', deletion))
+  for (let i = 0; i < readsPerMember; i++)
+    for (const id of nodes) cluster.world.schedule.after(i / 2, () => cluster.countKeys('read', id))
+  cluster.runUntil(() => cluster.responses.length === nodes.length * readsPerMember + 1)
 
-  expect(new Set(cluster.answers)).toEqual(new Set(['read: 50', 'delete: deleteRange', 'read: 0']))
+  expect(new Set(cluster.responses)).toEqual(new Set(['read: 50', 'delete: deleteRange', 'read: 0']))
 })
 
 test('a member that is stopped during a long deletion responds to it first', () => {
   const cluster = clusterWithFiftyKeys()
-  cluster.submit('delete', deletion)
-  cluster.run(() => cluster.isDeleting)
+  cluster.submitAtLeader('delete', deletion)
+  cluster.runUntil(() => cluster.isDeleting)
 
-  const { leader, world, answers } = cluster
-  let answersWhenStopped: string[] | undefined
-  world.member(leader)?.stop(() => (answersWhenStopped = [...answers]))
-  cluster.run(() => answersWhenStopped !== undefined)
+  const { leader, world, responses } = cluster
+  let responsesWhenStopped: string[] | undefined
+  world.member(leader)?.stop(() => (responsesWhenStopped = [...responses]))
+  cluster.runUntil(() => responsesWhenStopped !== undefined)
 
-  expect(answersWhenStopped).toEqual(['delete: deleteRange'])
+  expect(responsesWhenStopped).toEqual(['delete: deleteRange'])
 })
 
 test('a member that crashes during a long deletion applies all of it after a restart', () => {
   const cluster = clusterWithFiftyKeys()
-  cluster.submit('delete', deletion)
-  cluster.run(() => cluster.isDeleting)
+  cluster.submitAtLeader('delete', deletion)
+  cluster.runUntil(() => cluster.isDeleting)
 
   const { leader, world } = cluster
   world.kill(leader)
   world.start(leader)
 
   // The store starts at revision 1, and the puts and the deletion add 51.
-  cluster.run(() => nodes.every((id) => cluster.machines.get(id)?.store.revision === 52))
+  cluster.runUntil(() => nodes.every((id) => cluster.machines.get(id)?.store.revision === 52))
   expect(nodes.map((id) => cluster.machines.get(id)?.store.tree.count)).toEqual([0, 0, 0])
 })

@@ -44,7 +44,9 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     cluster.run(2000)
 
     cluster.kill('a')
-    for (const name of disk.files.keys()) if (name.startsWith('snapshot-')) disk.corrupt(name, 32, 8)
+    const damage = { offset: 32, bytes: 8 }
+    for (const name of disk.files.keys())
+      if (name.startsWith('snapshot-')) disk.corrupt(name, damage.offset, damage.bytes)
     cluster.start('a')
     cluster.run(2000)
 
@@ -81,6 +83,7 @@ it('a member that has met a peer waits for it, even if its log no longer names t
   // Corrupt everything but the very end, which proves that the rest was synced.
   const { disk } = cluster.node('a')
   const bytes = disk.files.get(sector.file)?.bytes.subarray(0, -headBytes) ?? new Uint8Array(0)
+  // The unused part of the segment is filled with zeros.
   const end = bytes.findLastIndex((byte) => byte !== 0)
   const intactEndBytes = 192
   disk.corrupt(sector.file, headBytes, end - headBytes - intactEndBytes)

@@ -9,6 +9,10 @@ import { DirectoryAdmission, Participant, type ParticipantEnvironment } from '..
 const nodes = ['a', 'b', 'c']
 const contacts = Object.fromEntries(nodes.map((id) => [id, '']))
 
+/** The number of messages that a participant keeps for or from each peer while it cannot deliver them. */
+const limitPerPeer = 1024
+const moreThanTheLimit = 1100
+
 /** Sends the numbers below `count` to each peer when it starts, and lists what it receives. */
 class Greeter implements Protocol<string[], number, never> {
   state: string[] = []
@@ -37,7 +41,7 @@ class Greeter implements Protocol<string[], number, never> {
 type Greeters = World<Participant<Greeter, number, never>>
 
 /** Starts three participants, each of which sends `count` messages to each peer. */
-function startGreeters(seed: number, count: number): Greeters {
+function startGreeters({ seed = 1, count }: { seed?: number; count: number }): Greeters {
   const codec = jsonCodec<number, never>()
   const world: Greeters = new World({
     seed,
@@ -53,7 +57,7 @@ function startGreeters(seed: number, count: number): Greeters {
         failed: (error) => ports.halt({ code: 'disk', message: error.message }),
       })
       const make = (env: ParticipantEnvironment<number, never>): Greeter => new Greeter(env, count)
-      const settings = { observer: {}, segmentBytes: 64 * 1024, waitsForLinks: true }
+      const settings = { observer: {}, segmentBytes: 64 * limitPerPeer, waitsForLinks: true }
       return new Participant({ id, ports, contacts, admission, make, codec, ...settings })
     },
   })
@@ -62,26 +66,26 @@ function startGreeters(seed: number, count: number): Greeters {
 }
 
 /** Returns what `at` has received from `from`. "b0" is the number 0 from b. */
-function received(world: Greeters, at: NodeId, from: NodeId): string[] {
+function received(world: Greeters, { at, from }: { at: NodeId; from: NodeId }): string[] {
   const all = world.node(at).member?.protocol.state ?? []
   return all.filter((message) => message.startsWith(from))
 }
 
 test('on a first start, every message arrives in order, whoever is admitted first', () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const world = startGreeters(seed, 2)
+    const world = startGreeters({ seed, count: 2 })
 
     world.run(2000)
 
-    expect(received(world, 'a', 'b'), `seed ${seed}`).toEqual(['b0', 'b1'])
-    expect(received(world, 'b', 'c'), `seed ${seed}`).toEqual(['c0', 'c1'])
-    expect(received(world, 'c', 'a'), `seed ${seed}`).toEqual(['a0', 'a1'])
+    expect(received(world, { at: 'a', from: 'b' }), `seed ${seed}`).toEqual(['b0', 'b1'])
+    expect(received(world, { at: 'b', from: 'c' }), `seed ${seed}`).toEqual(['c0', 'c1'])
+    expect(received(world, { at: 'c', from: 'a' }), `seed ${seed}`).toEqual(['a0', 'a1'])
   }
 })
 
 test('a participant that waits for its admission keeps a limited number of messages', () => {
-  // The limit is 1,024 messages for each peer. Participant b is not admitted while it cannot reach c.
-  const world = startGreeters(1, 1100)
+  // Participant b is not admitted while it cannot reach c.
+  const world = startGreeters({ count: moreThanTheLimit })
   world.cut.add('b>c')
   world.run(2000)
   expect(world.node('b').member?.phase).toBe('joining')
@@ -89,24 +93,24 @@ test('a participant that waits for its admission keeps a limited number of messa
   world.cut.clear()
   world.run(2000)
 
-  expect(received(world, 'b', 'a')).toHaveLength(1024)
+  expect(received(world, { at: 'b', from: 'a' })).toHaveLength(limitPerPeer)
 })
 
 test('what a restarted participant sends before its links are open arrives in order, up to a limit', () => {
-  const world = startGreeters(1, 1100)
+  const world = startGreeters({ count: moreThanTheLimit })
   world.run(2000)
-  const before = received(world, 'b', 'a').length
+  const before = received(world, { at: 'b', from: 'a' }).length
 
   world.kill('a')
   world.start('a')
   world.run(2000)
 
-  const expected = Array.from({ length: 1024 }, (_, number) => `a${number}`)
-  expect(received(world, 'b', 'a').slice(before)).toEqual(expected)
+  const expected = Array.from({ length: limitPerPeer }, (_, number) => `a${number}`)
+  expect(received(world, { at: 'b', from: 'a' }).slice(before)).toEqual(expected)
 })
 
 test('a peer that starts much later does not get stale messages', () => {
-  const world = startGreeters(1, 2)
+  const world = startGreeters({ count: 2 })
   world.run(2000)
   world.kill('a')
   world.kill('b')
@@ -116,5 +120,5 @@ test('a peer that starts much later does not get stale messages', () => {
   world.start('b')
   world.run(2000)
 
-  expect(received(world, 'b', 'a')).toEqual([])
+  expect(received(world, { at: 'b', from: 'a' })).toEqual([])
 })

@@ -36,12 +36,13 @@ const unsyncedOutcomes = [
   { names: 'lost', bytes: 'lost' },
 ] as const
 
-// Each row has the engine, the kind of snapshots, and the option `whole`, which turns off incremental snapshots.
 describe.each([
-  ['raft', 'whole snapshots', true],
-  ['raft', 'increments', false],
-  ['multi-paxos', 'increments', false],
-] as const)('a single %s member with %s', (engine, _, whole) => {
+  { engine: 'raft', kind: 'whole snapshots' },
+  { engine: 'raft', kind: 'increments' },
+  { engine: 'multi-paxos', kind: 'increments' },
+] as const)('a single $engine member with $kind', ({ engine, kind }) => {
+  // The option `whole` turns off incremental snapshots.
+  const whole = kind === 'whole snapshots'
   const uncut = playPowerCut({ ...script, engine, whole, cut: undefined })
   const operations = uncut.operations['a'] ?? 0
   const play = (faults: Omit<PowerCut, 'seed' | 'puts' | 'engine'>): object => {

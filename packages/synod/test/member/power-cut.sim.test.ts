@@ -4,11 +4,13 @@ import { segmentFileName } from '../../src/journal/segments.ts'
 import { tinyMemberOptions } from '../../src/testing/member-world.ts'
 import { playPowerCut } from '../fixtures/member/power-cut.ts'
 
-/**
- * Goal: whenever the power fails, no acknowledged write is lost, no member votes twice, and every member restarts.
- * Method: a script of 40 puts and two elections is run once for each operation that changes a disk, with a power cut
- * right after that operation, on each member in turn.
- */
+// Goal: whenever the power fails, no acknowledged write is lost, no member votes twice, and every member restarts.
+// Method: a script of 40 puts and two elections is run once for each operation that changes a disk, with a power cut
+// right after that operation, on each member in turn.
+//
+// `playPowerCut` does one such run, and returns the violations that it finds. Its `cut` names the member, and the
+// number of that member's disk operations `after` which the power fails. With `all`, the others lose power too.
+
 describe('power cuts', () => {
   const script = { seed: 1, puts: 40, member: tinyMemberOptions }
   // A run without a power cut counts each member's disk operations.
@@ -43,7 +45,7 @@ describe('power cuts', () => {
     })
   }
 
-  it('mutant: the same test fails if journal syncs do nothing', () => {
+  it('the checks find a violation if journal syncs do nothing', () => {
     const disk = { ignoresSync: (name: string) => name.startsWith('journal-0') }
     const losesWrites = (node: string, after: number): boolean => {
       try {
@@ -73,7 +75,7 @@ describe('power cuts', () => {
     expect(broken).toEqual([])
   })
 
-  it('mutant: the same test fails if all syncs do nothing', () => {
+  it('the checks find a violation if all syncs do nothing', () => {
     const outcomes = Array.from({ length: 40 }, (_, after) =>
       playPowerCut({ ...script, puts: 20, cut: { node: 'a', after }, disk: { ignoresSync: () => true } }),
     )

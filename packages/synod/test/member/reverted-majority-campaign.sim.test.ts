@@ -29,7 +29,11 @@ interface Restored {
  * Copies a majority of the volumes, or all of them, while leaders and members change. Then puts the copies back. The
  * milliseconds between two copies are drawn from `spacings`.
  */
-function restored(engine: EngineName, seed: number, spacings: readonly number[]): Restored {
+function copyAndRestore(
+  engine: EngineName,
+  { seed, spacings }: { seed: number; spacings: readonly number[] },
+): Restored {
+  // Every third run has five members.
   const nodes = seed % 3 === 0 ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', 'c']
   const cluster = new VolumeCluster({ engine, seed, nodes })
   const draws = cluster.draws.for('restore')
@@ -81,7 +85,7 @@ function crashDuringRecovery({ cluster, draws }: Restored): void {
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(seeds)('with the option, the cluster continues and agrees: seed %d', (seed) => {
-    const run = restored(engine, seed, [0, 60, 400, 2000, 5500])
+    const run = copyAndRestore(engine, { seed, spacings: [0, 60, 400, 2000, 5500] })
     const { cluster, draws, kept } = run
     const acknowledgedBefore = cluster.acknowledged.length
 
@@ -103,14 +107,17 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.missingAt('a', expected)).toEqual([])
   })
 
-  test.each(seeds.slice(0, seeds.length / 3))('without it, no write contradicts the lost ones: seed %d', (seed) => {
-    // The copies are made 6.5 s apart. That is long enough for each copy to show that the earlier ones are outdated.
-    const { cluster } = restored(engine, seed, [6500])
-    const acknowledgedBefore = [...cluster.acknowledged]
+  test.each(seeds.slice(0, seeds.length / 3))(
+    'without the option, no write contradicts the lost ones: seed %d',
+    (seed) => {
+      // The copies are made 6.5 s apart. That is long enough for each copy to show that the earlier ones are outdated.
+      const { cluster } = copyAndRestore(engine, { seed, spacings: [6500] })
+      const acknowledgedBefore = [...cluster.acknowledged]
 
-    for (const id of cluster.members) cluster.start(id)
+      for (const id of cluster.members) cluster.start(id)
 
-    expect(cluster.takesWrites(4000)).toBe(false)
-    expect(cluster.acknowledged).toEqual(acknowledgedBefore)
-  })
+      expect(cluster.takesWrites(4000)).toBe(false)
+      expect(cluster.acknowledged).toEqual(acknowledgedBefore)
+    },
+  )
 })

@@ -2,24 +2,25 @@ import { expect, test } from 'vitest'
 import type { Failure } from '../../src/core/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
-// advances the simulated time, and returns whether `until` became true.
-
 // Goal: a shortage that may end, of disk space or file descriptors, never stops a running member.
-const nodes = ['a', 'b', 'c']
+//
+// The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 test('a cluster without file descriptors rejects writes, still reads and votes, and recovers automatically', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
   cluster.puts(1, 20)
 
-  // Write until the journal needs a new file, which it cannot open. A failed `put` returns an error object.
-  for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = true
+  // Write until the journal needs a new file, which it cannot open.
+  for (const id of cluster.members) cluster.node(id).disk.faults.noDescriptors = true
   let value = 20
   let outcome: number | Failure | undefined
-  for (let i = 0; i < 2_000 && typeof outcome !== 'object'; i++)
-    outcome = cluster.put(cluster.leader() ?? 'a', ++value, 3_000)
+  for (let i = 0; i < 2_000 && !(outcome instanceof Error); i++) {
+    value++
+    outcome = cluster.put(cluster.leader() ?? 'a', value, 3_000)
+  }
   expect(outcome).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
 
   // Reads and elections need no new file.
@@ -28,12 +29,12 @@ test('a cluster without file descriptors rejects writes, still reads and votes, 
   cluster.kill(leader)
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
 
-  for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = false
+  for (const id of cluster.members) cluster.node(id).disk.faults.noDescriptors = false
   cluster.start(leader)
   cluster.run(20_000)
 
-  expect(typeof cluster.put(cluster.leader() ?? 'a', ++value)).toBe('number')
-  for (const id of nodes) expect(cluster.node(id).halted).toBeUndefined()
+  expect(cluster.put(cluster.leader() ?? 'a', value + 1)).toBeTypeOf('number')
+  for (const id of cluster.members) expect(cluster.node(id).halted).toBeUndefined()
   expect(cluster.logs).toContainEqual(expect.stringContaining('too many open files: rejecting writes'))
 })
 
@@ -61,7 +62,6 @@ test.each([
 // A first start writes the journal, and then the file with the member's identity. So depending on when it was
 // interrupted, the next start finds neither, only the journal, or both.
 test('a start that cannot open files reports that as the cause, wherever the first start was interrupted', () => {
-  const codes = new Set<string | undefined>()
   // Kill the first start after 0 to 5.5 ms, and so at each of its steps.
   for (let interruption = 0; interruption < 6; interruption += 0.5) {
     const cluster = new TallyCluster()
@@ -73,13 +73,11 @@ test('a start that cannot open files reports that as the cause, wherever the fir
     node.disk.faults.noDescriptors = true
     cluster.start('a')
     cluster.run(100)
-    codes.add(node.halted?.code)
+    expect(node.halted?.code, `interrupted after ${interruption} ms`).toBe('disk')
 
     node.disk.faults.noDescriptors = false
     cluster.start('a')
     cluster.run(100)
     expect(cluster.member('a')?.phase, `interrupted after ${interruption} ms`).toBe('joining')
   }
-
-  expect([...codes]).toEqual(['disk'])
 })

@@ -38,6 +38,7 @@ test('a member that catches up pauses after each time slice, and takes snapshots
   const snapshotAt = vi.spyOn(member.engine, 'snapshotAt')
   const count = (): number => cluster.machines.get(lagging)?.operations.length ?? 0
 
+  // The condition of `run` is evaluated after each simulated event.
   let applied = 0
   let mostInOneEvent = 0
   cluster.run(10_000, () => {
@@ -51,27 +52,28 @@ test('a member that catches up pauses after each time slice, and takes snapshots
   // A time slice of 15 ms has room for two commands of 10 ms, and one event may include two slices.
   expect(mostInOneEvent).toBeLessThanOrEqual(4)
   // The first snapshot is due after about 100 commands, which reach the `replayTime` of 1,000 ms.
-  expect(snapshotAt.mock.calls[0]?.[0]).toBeLessThan(120)
+  const [firstSnapshotIndex] = snapshotAt.mock.calls[0] ?? []
+  expect(firstSnapshotIndex).toBeLessThan(120)
 })
 
 test('a snapshot is due when a replay would take too long, however few entries there are', () => {
   const cluster = started()
   slowDown(cluster, 'a', 100)
-  const hasSnapshot = (): boolean[] => ['a', 'b'].map((id) => (cluster.present(id).status.snapshot?.index ?? 0) > 0)
+  const withSnapshot = (): string[] => ['a', 'b'].filter((id) => (cluster.present(id).status.snapshot?.index ?? 0) > 0)
 
   // A snapshot is due at 75% to 100% of the `replayTime`. On a, seven commands take 700 ms, and ten take 1,000 ms.
   cluster.puts(1, 7)
   cluster.run(1000)
-  expect(hasSnapshot()).toEqual([false, false])
+  expect(withSnapshot()).toEqual([])
 
   cluster.puts(8, 10)
   cluster.run(1000)
-  expect(hasSnapshot()).toEqual([true, false])
+  expect(withSnapshot()).toEqual(['a'])
 })
 
 test('a member that pauses while it reads its journal restores the same state', () => {
   const cluster = started()
-  for (let i = 1; i <= 20; i++) cluster.puts(i, i)
+  cluster.puts(1, 20)
   cluster.run(1000)
 
   // Every time slice ends at once, so a starting member pauses after each item of its journal.

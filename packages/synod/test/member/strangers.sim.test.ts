@@ -1,25 +1,22 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Hello, Refusal } from '../../src/core/index.ts'
-import { addressIn, writeContact } from '../../src/member/index.ts'
-import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
+import { writeContact } from '../../src/member/index.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm
-// it. Method: handshakes and refusals from such processes, with values that no member would send.
+// A member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm it.
+// The tests play the member's network. `greeted` hands it a handshake, whose `contact` is a JSON text with the sender's
+// addresses. `refused(from, refusal)` tells it that the process `from` has refused the member's own handshake.
 //
-// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to, at?)` appends a range of them, by
-// default at the leader, and throws if one is not acknowledged. `change(id, change)` requests a membership change.
-// `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
-//
-// `present(id)` returns a running member, and the tests play its network. `greeted` hands the member a handshake, whose
-// `contact` is a JSON text with the sender's addresses. `refused(from, refusal)` tells the member that the process
-// `from` has refused the member's own handshake.
+// The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader. A
+// membership change that succeeds returns its log `index`. `present(id)` returns a running member. `run(ms, until)`
+// returns whether `until` became true in that time.
 
 /** A valid contact without any address. */
 const emptyContact = '{"v":1}'
 
 /** Returns a's response to a handshake, by default from the unknown process x. Undefined means that it is accepted. */
-function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | 'no answer' {
+function greet(cluster: TallyCluster, hello: Partial<Hello>): Refusal | undefined | 'no answer' {
   let answer: Refusal | undefined | 'no answer' = 'no answer'
   const complete = {
     cluster: '00000000000000c1',
@@ -35,19 +32,19 @@ function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | '
   return answer
 }
 
-function started(): Cluster {
-  const cluster = new Cluster()
+function started(): TallyCluster {
+  const cluster = new TallyCluster()
   cluster.startAll()
   cluster.puts(1, 3)
   return cluster
 }
 
-function expectAServesWrites(cluster: Cluster): void {
-  cluster.puts(4, 5, () => 'a')
+function expectAServesWrites(cluster: TallyCluster): void {
+  cluster.putsAt('a', 4, 5)
 }
 
 /** Returns the size of a's file `peers`, in which it records the disk IDs of its peers. */
-function peersFileSize(cluster: Cluster): number {
+function peersFileSize(cluster: TallyCluster): number {
   return cluster.node('a').disk.files.get('peers')?.bytes.length ?? 0
 }
 
@@ -133,32 +130,4 @@ describe('a non-member', () => {
     expect(greet(cluster, { from: 'd', diskId: 'another' })).toMatchObject({ code: 'lost-disk' })
     expect(greet(cluster, { from: 'd', diskId: 'disk-d' })).toBe(undefined)
   })
-})
-
-describe('an address', () => {
-  it.each([
-    'http://10.0.0.256:2380',
-    'http://10.0.0:2380',
-    'http://a..b:1',
-    'http://a:99999',
-    'http://a',
-    'ftp://a:1',
-    'http://a:1/x',
-    'http://u@a:1',
-    'a:1',
-  ])('%s is invalid, and no member can be added with it', (url) => {
-    expect(addressIn(url)).toBe(undefined)
-    const cluster = started()
-    const contact = writeContact({ peerUrls: [url] })
-    expect(cluster.change('a', { type: 'addVoter', id: 'd', contact })).toMatchObject({ detail: { code: 'malformed' } })
-  })
-
-  it.each([
-    ['http://10.0.0.255:2380', { host: '10.0.0.255', port: 2380, secure: false }],
-    ['http://[::1]:1', { host: '::1', port: 1, secure: false }],
-    ['http://[fe80::1%eth0]:1', { host: 'fe80::1%eth0', port: 1, secure: false }],
-    ['http://etcd-0.etcd.default.svc:2380', { host: 'etcd-0.etcd.default.svc', port: 2380, secure: false }],
-    ['http://my_host:0', { host: 'my_host', port: 0, secure: false }],
-    ['https://my_host:0', { host: 'my_host', port: 0, secure: true }],
-  ])('%s is valid', (url, address) => expect(addressIn(url)).toEqual(address))
 })

@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest'
+import type { NodeId } from '../../../src/core/index.ts'
+import { BackgroundClient } from '../../fixtures/member/background-client.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
+
+// A journal consists of files called _segments_, and the next one is prepared ahead of time. A leader whose disk never
+// finishes that cannot append any more, so it must give way.
+//
+// The simulated cluster replicates a list of numbers. `present(id)` returns a running member. `run(ms, until)` returns
+// whether `until` became true in that time.
+
+describe('a leader', () => {
+  it('transfers leadership if its next segment never becomes ready', () => {
+    const cluster = new TallyCluster({ seed: 5 })
+    cluster.startAll()
+    const old = cluster.leader() ?? 'a'
+    const { disk } = cluster.node(old)
+    const rename = disk.rename.bind(disk)
+
+    // Neither a new file nor a reused one can become a segment.
+    disk.allocate = () => undefined
+    disk.rename = (from, to, done) => (to.startsWith('journal-') ? undefined : rename(from, to, done))
+
+    const client = new BackgroundClient(cluster)
+    client.submitSeries({ first: 1, count: 1_000, interval: 5 })
+    const others = cluster.members.filter((id) => id !== old)
+    const leads = (id: NodeId): boolean => cluster.present(id).status.leading
+
+    expect(cluster.run(5_000, () => others.some((id) => leads(id)))).toBe(true)
+    cluster.run(1_000)
+    expect(leads(old)).toBe(false)
+  })
+})

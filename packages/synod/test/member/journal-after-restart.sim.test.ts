@@ -1,0 +1,91 @@
+import { describe, expect, it } from 'vitest'
+import type { NodeId } from '../../src/core/index.ts'
+import type { DiskFaults } from '../../src/simulator/index.ts'
+import { BackgroundClient, errorsLoggedBy, restartAndRun } from '../fixtures/member/background-client.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// What a Raft member has written to its journal is intact after a restart, even if a slow sync overlapped with an
+// election. A journal consists of files called _segments_, each of which begins with a _head_ that repeats the member's
+// term.
+//
+// The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
+// `present(id)` returns a running member. `agree()` runs until all members have the same state.
+
+/** Starts a cluster whose disks may become slow while it runs. A sync time of undefined makes a disk fast again. */
+function clusterOfSlowDisks(): {
+  cluster: TallyCluster
+  setSyncTime: (id: NodeId, syncTime: number | undefined) => void
+} {
+  const disks = new Map<NodeId, DiskFaults>(['a', 'b', 'c'].map((id) => [id, {}]))
+  const cluster = new TallyCluster({ seed: 5, disk: (id) => disks.get(id) ?? {} })
+  cluster.startAll()
+  const setSyncTime = (id: NodeId, syncTime: number | undefined): void => {
+    const faults = disks.get(id)
+    if (faults === undefined) return
+    if (syncTime === undefined) delete faults.syncTime
+    else faults.syncTime = syncTime
+  }
+  return { cluster, setSyncTime }
+}
+
+describe('after a restart', () => {
+  it('a segment is readable if it was started while records of an older term waited for a slow disk', () => {
+    const { cluster, setSyncTime } = clusterOfSlowDisks()
+    const client = new BackgroundClient(cluster)
+    const [slow = 'b'] = cluster.followers()
+
+    for (let round = 0; round < 6; round++) {
+      // More than half a segment's worth waits behind one sync, so every second round or so the next segment begins.
+      setSyncTime(slow, 200)
+      client.submitSeries({ first: 1_000 * round, count: 100, interval: 1 })
+      cluster.run(110)
+
+      // While those records wait, start a new term, which the next segment's head records.
+      cluster.present(cluster.leader() ?? 'a').transfer()
+      cluster.run(300)
+
+      setSyncTime(slow, undefined)
+      cluster.run(500)
+      restartAndRun(cluster, slow)
+      expect(cluster.present(slow).phase).toBe('running')
+    }
+
+    expect(cluster.agree()).toBe(true)
+  })
+
+  it('a command is intact if its operations were requeued while it waited for the disk', () => {
+    const { cluster, setSyncTime } = clusterOfSlowDisks()
+    const client = new BackgroundClient(cluster)
+    const old = cluster.leader() ?? 'a'
+    cluster.puts(1, 5)
+
+    // The leader's syncs become slow, and its messages stop reaching the followers, which elect a new leader.
+    setSyncTime(old, 1_500)
+    for (const id of cluster.followers()) cluster.dropMessages({ from: old, to: id })
+    // The first command's sync is in progress, so the second one waits behind it.
+    client.submit(old, 100)
+    cluster.run(5)
+    client.submit(old, 101)
+    cluster.run(700, () => cluster.members.some((id) => id !== old && cluster.present(id).status.leading))
+    cluster.run(60)
+
+    // The new leader's entry shows that both are lost. They are requeued, and later operations join their batch.
+    cluster.heal()
+    cluster.run(100)
+    for (let value = 200; value < 206; value++) {
+      client.submit(old, value)
+      cluster.run(20)
+    }
+    cluster.run(4_000)
+
+    setSyncTime(old, undefined)
+    cluster.run(1_000)
+    restartAndRun(cluster, old)
+
+    expect(errorsLoggedBy(cluster, old)).toEqual([])
+    // The two requeued values, and the six later ones.
+    expect(client.outcomes.size).toBe(8)
+    expect(cluster.agree()).toBe(true)
+    expect(client.valuesAcknowledgedAtWrongPosition(old)).toEqual([])
+  })
+})

@@ -1,0 +1,83 @@
+import { describe, expect, test, vi } from 'vitest'
+import { present } from '../../../src/core/index.ts'
+import { electionTimeout, type Fault } from '../../fixtures/health-cluster.ts'
+import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
+
+// Leadership does not move to a preferred member that could not lead well. After a restart, a member's priority would
+// normally count again once it has been healthy for ten election timeouts, its _probation_.
+//
+// A new cluster is already running, and has the leader `leaderId`. `puts(from, to)` writes a range of numbers at the
+// leader. `healthSeenBy(id)` returns that member's view: the number of further failures that the cluster can survive
+// (`tolerance`), and the condition of each unhealthy member. `runTimeouts(n)` runs for n election timeouts.
+// `priorityTransfers` lists the target of each transfer that a priority has caused. `present(id)` returns a running
+// member.
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test.each<Fault>([
+    { what: 'has just lost its link', inflict: (cluster, id) => cluster.isolate(id) },
+    {
+      what: 'is idle, with a disk that hangs',
+      inflict: (cluster, id) => {
+        const longAfterTheTest = 1e9
+        cluster.node(id).diskStalledUntil = longAfterTheTest
+      },
+    },
+    {
+      what: 'has a backlog',
+      inflict: (cluster, id) => {
+        cluster.machineOf(id).msPerEntry = electionTimeout / 2
+        cluster.puts(1, 20)
+      },
+    },
+  ])('no transfer begins to a member that $what', ({ inflict }) => {
+    const cluster = startLedByPreferredA(engine)
+    cluster.restartAfterFourTimeouts('a')
+    cluster.runTimeouts(8)
+
+    // The fault comes just before the probation would end.
+    inflict(cluster, 'a')
+    cluster.runTimeouts(8)
+
+    expect(cluster.priorityTransfers).toEqual([])
+  })
+
+  test('no transfer begins to a member that cannot reach another voter', () => {
+    const cluster = startLedByPreferredA(engine)
+    cluster.restartAfterFourTimeouts('a')
+
+    const other = present(
+      cluster.followers().find((id) => id !== 'a'),
+      'another follower',
+    )
+    cluster.dropMessages({ from: 'a', to: other })
+    cluster.dropMessages({ from: other, to: 'a' })
+    cluster.runTimeouts(30)
+
+    expect(cluster.priorityTransfers).toEqual([])
+  })
+
+  test('a member that cannot save a snapshot leads again only once it can', () => {
+    // Each round of twelve writes makes a snapshot due.
+    const cluster = startLedByPreferredA(engine, { entriesPerSnapshot: 10 })
+
+    cluster.node('a').disk.faults.capacity = 0
+    cluster.putsAt('b', 1, 12)
+    expect(cluster.becomesLeader('a', { withinTimeouts: 30 })).toBe(false)
+
+    cluster.node('a').disk.faults.capacity = Infinity
+    cluster.putsAt('b', 1, 12)
+    expect(cluster.becomesLeader('a', { withinTimeouts: 100 })).toBe(true)
+  })
+
+  test('a member that goes back to an earlier release loses its priority', () => {
+    const cluster = startLedByPreferredA(engine)
+    cluster.restartAfterFourTimeouts('a')
+
+    // An earlier release is recognized by a handshake without the field `lastSeen`.
+    vi.spyOn(cluster.present('a'), 'lastSeen').mockReturnValue(undefined)
+    cluster.runTimeouts(30)
+
+    expect(cluster.healthSeenBy(cluster.leaderId)).toEqual({ tolerance: 1, a: 'unknown' })
+    expect(cluster.priorityTransfers).toEqual([])
+  })
+})

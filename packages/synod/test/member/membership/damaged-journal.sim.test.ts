@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest'
+import type { VirtualDisk } from '../../../src/simulator/index.ts'
+import { addVoterAndWait, startWithFiveWrites } from '../../fixtures/member/membership-changes.ts'
+import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
+
+// A member that was added knows its peers only from its journal. If it loses those records, the leader repairs it, or
+// else it halts and says what to do.
+//
+// Each journal record has a header, then the engine's fields ("control"), and then the commands ("payload"). The header
+// says how far the journal was synced, so recovery can tell corruption before that point from a torn write. An idle
+// journal appends a record for only that purpose, a _mark_. See docs/contribute/formats.md.
+//
+// The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
+// member. `run(ms, until)` returns whether `until` became true in that time.
+
+const segment = 'journal-0000000001'
+const recordHeaderBytes = 40
+const controlLengthOffset = 8
+
+function segmentOf(disk: VirtualDisk): Buffer {
+  return Buffer.from(disk.files.get(segment)?.bytes ?? [])
+}
+
+/** The offsets of the records in the first segment. Each record begins with the letters SYNR. */
+function recordsOf(disk: VirtualDisk): number[] {
+  return [...segmentOf(disk).toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
+}
+
+/** Corrupts all records, but in the last one only the payload. Its header proves that the earlier ones were synced. */
+function corruptAllButLastHeader(disk: VirtualDisk): void {
+  const records = recordsOf(disk)
+  const first = records.at(0) ?? 0
+  const last = records.at(-1) ?? 0
+  const controlBytes = segmentOf(disk).readUInt32LE(last + controlLengthOffset)
+
+  disk.corrupt(segment, first, last - first)
+  disk.corrupt(segment, last + recordHeaderBytes + controlBytes, 1)
+}
+
+describe('a joined member that has lost its membership records', () => {
+  // The records from `first` up to but excluding `end` are corrupted. An `end` of -1 is the last record.
+  it.each([
+    { lost: 'the first entries', first: 2, end: 3 },
+    { lost: 'everything but the final mark', first: 0, end: -1 },
+  ])('is repaired by the leader after losing $lost, and can then lead', ({ first, end }) => {
+    const cluster = startWithFiveWrites()
+    addVoterAndWait(cluster, 'd')
+    cluster.run(100)
+    cluster.kill('d')
+
+    const { disk } = cluster.node('d')
+    const records = recordsOf(disk)
+    const offsetOf = (record: number): number => records.at(record) ?? 0
+    disk.corrupt(segment, offsetOf(first), offsetOf(end) - offsetOf(first))
+
+    // While no peer reaches it, d knows no membership at all.
+    for (const id of ['a', 'b', 'c']) cluster.dropMessages({ from: id, to: 'd' })
+    cluster.start('d')
+    cluster.run(500)
+    expect(cluster.node('d').halted).toBeUndefined()
+    const { repairing, membership } = cluster.present('d').status
+    expect(repairing).toBe(true)
+    expect(membership.voters).toEqual([])
+    expect(cluster.present('d').health.condition).toBe('repairing')
+
+    cluster.heal()
+    expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
+
+    // The leader must first learn from d's next health report that d is repaired.
+    cluster.run(50)
+    cluster.present(cluster.leader() ?? 'a').transfer('d')
+    expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
+    expect(cluster.put('d', 6)).toBe(6)
+    expect(cluster.read('d')).toEqual([1, 2, 3, 4, 5, 6])
+  })
+})
+
+describe('problems that waiting cannot fix are reported', () => {
+  it('a joined member of Multi-Paxos that may have voted has lost its whole journal', () => {
+    const cluster = new TallyCluster({ engine: 'multi-paxos' })
+    cluster.startAll()
+    addVoterAndWait(cluster, 'd')
+
+    // Kill d before a mark records that its last record was synced.
+    cluster.puts(6, 9)
+    expect(cluster.run(1_000, () => cluster.present('d').applied === cluster.present('a').applied)).toBe(true)
+    cluster.kill('d')
+
+    const { disk } = cluster.node('d')
+    corruptAllButLastHeader(disk)
+
+    cluster.start('d')
+    cluster.run(100)
+
+    expect(cluster.node('d').halted).toMatchObject({
+      code: 'corrupt',
+      message: expect.stringMatching(/does not name the other members: remove this member and add it again/),
+    })
+  })
+})

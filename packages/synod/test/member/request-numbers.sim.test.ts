@@ -1,0 +1,47 @@
+import { expect, test, vi } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { present, type NodeId } from '../../src/core/index.ts'
+import { epochOf } from '../../src/member/sequences.ts'
+import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// The numbers that identify a member's requests are never confused with those of another _run_, which is the life of
+// one process. Each run takes its numbers from a new _epoch_, a block of 2^32 numbers that it first records on disk.
+
+/** Returns a running cluster, and the ID of one follower. */
+function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
+  const cluster = new TallyCluster({ engine, options: { watermarks: true } })
+  cluster.startAll()
+  cluster.puts(1, 1)
+  cluster.run(1000)
+  return { cluster, id: present(cluster.followers().at(-1), 'a follower') }
+}
+
+// In a survey, a member asks the others for health reports. Each report repeats the survey's number, and also answers
+// all surveys with lower numbers.
+test('a report for a forgotten run does not answer a survey with a lower number', () => {
+  const { cluster, id } = started('raft')
+  const leader = cluster.present(present(cluster.leader(), 'a leader'))
+  const report = present(leader.health.peers.reportOf(id), 'the follower has reported')
+  const survey = leader.nextSequence()
+
+  // The leader has not issued this number, so it can only be from a run that its disk has forgotten.
+  leader.health.handleReport(id, { ...report, survey: survey + 1000 })
+
+  expect(leader.health.awaits(id, survey)).toBe(true)
+})
+
+test('read IDs use up the epoch, so that a long run never reaches those of the next one', () => {
+  const { cluster, id } = started('raft')
+  const member = cluster.present(id)
+  const epoch = epochOf(member.nextSequence())
+  const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
+  // The next epoch is reserved after three quarters of this one. A read's ID is the run's first ID plus the count of
+  // its reads, so set that count such that the next read reaches this point.
+  const reservingId = (epoch + 0.75) * 2 ** 32
+  const firstId = member.core.sequences.requestId(0)
+  Object.assign(member.reads, { usedIdCount: reservingId - firstId - 1 })
+
+  cluster.read(id)
+
+  expect(reserveEpoch).toHaveBeenCalledWith(epoch + 1, expect.any(Function))
+})

@@ -1,0 +1,108 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../../src/assembly/names/index.ts'
+import { present } from '../../../src/core/index.ts'
+import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
+
+// If most members are _reverted_ to older copies of their volumes, their peers cannot repair them. The cluster then
+// continues only if the operator starts every voter with the option `acceptRevertedMajority`, and only if that is safe.
+//
+// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
+// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
+// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
+// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
+// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
+// `missingAt(id, writes)` returns the writes that a member has not applied. `agree()` runs until all members have the
+// same state.
+
+/** Starts the voters a, b and c. */
+function started(engine: EngineName): VolumeCluster {
+  const cluster = new VolumeCluster({ engine })
+  cluster.startAll()
+  return cluster
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test('restored members name the option, and continue once every voter runs with it', () => {
+    const cluster = started(engine)
+    // The copies are far enough apart for each to reveal that the earlier ones are outdated.
+    cluster.copyVolumes(['a', 'b', 'c'])
+    // c's copy is the last one, so it has all of these writes.
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    cluster.operate(300)
+    cluster.restoreVolumes()
+
+    for (const id of cluster.members) cluster.start(id)
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('a warn the repair is waiting for the operator')).toBe(true)
+
+    cluster.startAccepting(['a', 'c'])
+    expect(cluster.takesWrites(5000)).toBe(false)
+    expect(cluster.hasLogged('waits until these voters run and accept it too: b')).toBe(true)
+
+    cluster.startAccepting(['b'])
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    for (const id of cluster.members) {
+      expect(cluster.missingAt(id, newest)).toEqual([])
+      expect(cluster.hasLogged(`${id} warn the cluster has recovered from a reverted majority`)).toBe(true)
+    }
+  })
+
+  test('the option does nothing if the others can repair a member, or one is missing', () => {
+    const cluster = started(engine)
+    // Only a is reverted, so b and c can repair it.
+    cluster.copyVolumes(['a'])
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+
+    cluster.startAccepting()
+    cluster.operate(4000)
+
+    // With c missing, a and b elect a leader in the ordinary way.
+    cluster.kill('c')
+    cluster.startAccepting(['a', 'b'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(false)
+    cluster.run(500)
+    expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
+  })
+
+  test('members that have committed different entries do not continue', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+    // Only c knows watermarks beyond the copies. Without c, a and b cannot notice their revert, and commit new writes.
+    cluster.start('a')
+    cluster.start('b')
+    cluster.operate(1500)
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('has committed other entries than this member')).toBe(true)
+  })
+
+  test('members that have all lost their snapshots do not continue with an empty state', () => {
+    const cluster = started(engine)
+    cluster.operate(4000)
+    for (const id of cluster.members) {
+      cluster.kill(id)
+      const { disk } = cluster.node(id)
+      const others = [...disk.copy()].filter(([name]) => !name.startsWith('snapshot-'))
+      disk.revert(new Map(others))
+    }
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasRecovered).toBe(false)
+  })
+})
+
+test('PBFT refuses the option', () => {
+  const cluster = new VolumeCluster({ engine: 'pbft' })
+
+  expect(() => cluster.startAccepting()).toThrow('this engine cannot recover from a reverted majority')
+})

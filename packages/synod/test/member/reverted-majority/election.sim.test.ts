@@ -1,0 +1,115 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../../src/assembly/names/index.ts'
+import { generationOf, present, type NodeId } from '../../../src/core/index.ts'
+import { isEngineFrame } from '../../fixtures/member/frames.ts'
+import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
+
+// If most members are _reverted_ to older copies of their volumes, and run with the option `acceptRevertedMajority`,
+// they hold a _recovery election_. The cluster continues from the newest copy.
+//
+// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
+// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
+// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
+// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
+// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
+// `missingAt(id, writes)` returns the writes that a member has not applied. `present(id)` returns a running member.
+// `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops it by
+// returning false.
+
+/** Starts the voters a, b and c. */
+function started(engine: EngineName): VolumeCluster {
+  const cluster = new VolumeCluster({ engine })
+  cluster.startAll()
+  return cluster
+}
+
+/** Restores copies that the watermarks cannot tell apart, of which only c's has the last writes. */
+function withNewestCopyAtC(engine: EngineName): VolumeCluster {
+  const cluster = started(engine)
+  cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
+  cluster.operate(200)
+  cluster.copyVolume('c')
+  cluster.restoreVolumes()
+  return cluster
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test('copies that are too close for the watermarks still continue from the newest', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b'])
+    cluster.operate(1500)
+    cluster.startAccepting(['c'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(true)
+    expect(cluster.agree()).toBe(true)
+  })
+
+  test('a recovery election needs the vote of every voter', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+    // Drop the engine's messages to and from c, and so its vote. Its other messages, such as reports, still arrive.
+    cluster.onFrame = (from, to, frame) => (from !== 'c' && to !== 'c') || !isEngineFrame(frame)
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(2500)).toBe(false)
+    expect(cluster.hasLogged('electing the best log that is left')).toBe(true)
+    expect(cluster.hasRecovered).toBe(false)
+  })
+
+  // Under Raft, c wins the recovery election, so the others can hear from it as the leader before they have its log.
+  // Multi-Paxos has no such moment: any member can win, and the winner has c's log before the others hear from it.
+  const moments = engine === 'raft' ? ['voted', 'heard from it'] : ['voted']
+  test.each(moments)('the others wait for the newest copy if its member crashes once they have %s', (moment) => {
+    const cluster = withNewestCopyAtC(engine)
+    cluster.startAccepting()
+
+    const hasReachedMoment = (id: NodeId): boolean => {
+      const status = cluster.member(id)?.status
+      // A term's generation is 0 until the first recovery election.
+      const hasVoted = generationOf(status?.term ?? 0) > 0
+      return hasVoted && (moment === 'voted' || status?.leader !== undefined)
+    }
+    for (let ms = 0; ms < 5000 && !(hasReachedMoment('a') && hasReachedMoment('b')); ms++) cluster.run(1)
+
+    // No follower is under repair, and yet a lacks some of c's writes.
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
+    expect(cluster.missingAt('a', newest)).not.toEqual([])
+
+    cluster.kill('c')
+    expect(cluster.takesWrites(4500)).toBe(false)
+    cluster.start('c')
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', newest)).toEqual([])
+  })
+
+  test('the winner of the recovery keeps leading while its peers are replaced', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+    cluster.startAccepting()
+    cluster.takesWrites(5000)
+    const leader = present(cluster.leader(), 'the recovery has a winner')
+    const { term } = cluster.present(leader).status
+
+    for (const old of cluster.followers()) {
+      const id = `after-${old}`
+      cluster.change(leader, { type: 'addVoter', id, contact: '' })
+      cluster.add(id)
+      cluster.start(id)
+      cluster.operate(1500)
+      expect(cluster.change(leader, { type: 'remove', id: old })).toHaveProperty('membership')
+    }
+
+    expect(cluster.takesWrites(1000)).toBe(true)
+    expect(cluster.present(leader).status.term).toBe(term)
+  })
+})

@@ -1,0 +1,70 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../../src/assembly/names/index.ts'
+import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
+
+// Voters that are _reverted_ to older copies of their volumes recover without their learners. A learner then follows
+// them, unless it has applied writes that they have discarded.
+//
+// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
+// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
+// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
+// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
+// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
+
+/** Starts the voters a, b and c. */
+function started(engine: EngineName): VolumeCluster {
+  const cluster = new VolumeCluster({ engine })
+  cluster.startAll()
+  return cluster
+}
+
+/** Starts the voters a, b and c, and the learner d. */
+function withLearner(engine: EngineName): VolumeCluster {
+  const cluster = started(engine)
+  cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
+  cluster.add('d')
+  cluster.start('d')
+  return cluster
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  test('a learner with an older copy follows the recovered cluster', () => {
+    const cluster = withLearner(engine)
+    cluster.copyVolumes(['d', 'a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b', 'c', 'd'])
+    cluster.operate(3000)
+    cluster.run(1000)
+
+    expect(cluster.hasRecovered).toBe(true)
+    expect(cluster.machines.get('d')?.operations).toEqual(cluster.machines.get('a')?.operations)
+  })
+
+  test('a learner with the newest copy halts at each start, and the voters continue', () => {
+    const cluster = withLearner(engine)
+    cluster.copyVolumes(['a', 'b', 'c', 'd'], { apartMs: 400 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b', 'c', 'd'])
+    for (let starts = 0; starts < 2; starts++) {
+      cluster.operate(2000)
+      expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
+      cluster.restart('d')
+    }
+
+    expect(cluster.takesWrites(1000)).toBe(true)
+  })
+
+  test('a repair does not wait for a learner that has never run', () => {
+    const cluster = started(engine)
+    cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
+    cluster.copyVolumes(['a'])
+    cluster.operate(6000)
+    cluster.restoreVolumes()
+
+    for (const id of cluster.members) cluster.start(id)
+
+    expect(cluster.operate(5000, () => cluster.hasLogged('a info repair complete'))).toBe(true)
+  })
+})

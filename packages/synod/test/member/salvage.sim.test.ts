@@ -1,0 +1,143 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../src/assembly/names/index.ts'
+import { crc32, present, seeded, type NodeId } from '../../src/core/index.ts'
+import { salvageMember, type Salvaged } from '../../src/member/disk/salvage.ts'
+import { VirtualDisk } from '../../src/simulator/index.ts'
+import { TallyMachine } from '../../src/testing/tally-machine.ts'
+import { engineParts, numbersFromTo, TallyCluster } from '../fixtures/member/tally-cluster.ts'
+
+// To _salvage_ a member is to read its data from its files, without starting it. That recovers as much as the files
+// allow, and reports any damage.
+//
+// The simulated cluster replicates a list of numbers. `startPut(member, number)` submits one without waiting.
+// `puts(from, to)` appends a range of them at the leader.
+
+/** Starts a cluster, and appends the numbers from 1 to `writes`. */
+function startWithWrites(engine: EngineName, writes: number): TallyCluster {
+  const cluster = new TallyCluster({ engine })
+  cluster.startAll()
+  cluster.puts(1, writes)
+  return cluster
+}
+
+/**
+ * Reads a copy of a stopped member's files, and applies the log as far as it goes. `committed` has the values up to the
+ * recorded commit index, and `all` includes the later ones.
+ */
+function salvage(
+  cluster: TallyCluster,
+  id: NodeId,
+  engine: EngineName,
+  parts = engineParts({ engine }),
+): Salvaged & { committed: number[]; all: number[] } {
+  // The copy is on a disk of its own, whose operations wait in `steps`.
+  const steps: (() => void)[] = []
+  const disk = new VirtualDisk({
+    random: seeded(1),
+    alive: () => true,
+    schedule: (_, step) => void steps.push(step),
+    happened: () => undefined,
+    fault: () => undefined,
+  })
+  for (const [name, { bytes }] of cluster.node(id).disk.files) disk.write(name, 0, bytes)
+
+  const machine = new TallyMachine()
+  const outcomes: (Salvaged | Error)[] = []
+  salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (outcome) =>
+    outcomes.push(outcome),
+  )
+  while (steps.length > 0) steps.shift()?.()
+  const salvaged = present(outcomes[0], 'the files are read')
+  if (salvaged instanceof Error) throw salvaged
+
+  let committed = [...machine.operations]
+  for (const [i, command] of salvaged.commands.entries()) {
+    const index = salvaged.snapshotIndex + 1 + i
+    if (command !== undefined) machine.apply(index, command.bytes, undefined)
+    if (index <= salvaged.decided) committed = [...machine.operations]
+  }
+  return { ...salvaged, committed, all: machine.operations }
+}
+
+describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
+  test('an uncommitted entry is not applied at a restart, and is salvaged as a later entry', () => {
+    const cluster = startWithWrites(engine, 50)
+    cluster.run(500)
+
+    const id = cluster.leader() ?? ''
+    cluster.isolate(id)
+    cluster.act(id, () => void cluster.startPut(id, 51))
+    cluster.run(50)
+    for (const each of cluster.members) cluster.kill(each)
+
+    const salvaged = salvage(cluster, id, engine)
+    expect(salvaged).toMatchObject({
+      committed: numbersFromTo(1, 50),
+      all: numbersFromTo(1, 51),
+      damage: [],
+      omitted: 0,
+    })
+    expect(salvaged.snapshotIndex).toBeGreaterThan(0)
+
+    cluster.start(id)
+    cluster.run(1000)
+    expect(cluster.machines.get(id)?.operations).toEqual(numbersFromTo(1, 50))
+  })
+
+  test('a hole in the journal is reported, and the writes before it are salvaged', () => {
+    const cluster = startWithWrites(engine, 8)
+    cluster.run(500)
+    cluster.kill('a')
+
+    const { disk } = cluster.node('a')
+    const journal = present(disk.files.get('journal-0000000001'), 'a journal').bytes
+    // The fourth write is stored as its length and its value. Both are 4, and take four bytes each. The search begins
+    // after the head of the journal's file.
+    const headBytes = 4096
+    const fourthWrite = Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), headBytes)
+    const writeBytes = 8
+    disk.corrupt('journal-0000000001', fourthWrite, writeBytes)
+
+    const { damage, all } = salvage(cluster, 'a', engine)
+    expect(damage).toEqual(['the journal has lost records that were synced'])
+    expect(all).toEqual(numbersFromTo(1, all.length))
+    expect(all.length).toBeGreaterThanOrEqual(3)
+    expect(all.length).toBeLessThan(8)
+  })
+
+  test('without a readable journal, the newest snapshot is salvaged', () => {
+    const cluster = startWithWrites(engine, 50)
+    cluster.run(500)
+    cluster.kill('a')
+
+    const { disk } = cluster.node('a')
+    for (const [name, { bytes }] of disk.files) if (name.startsWith('journal-')) disk.corrupt(name, 0, bytes.length)
+
+    const { damage, all } = salvage(cluster, 'a', engine)
+    expect(damage).toEqual(['no segment of the journal has a readable head'])
+    // The snapshot has the first numbers without a gap. How many depends on when it was taken.
+    expect(all.length).toBeGreaterThan(20)
+    expect(all).toEqual(numbersFromTo(1, all.length))
+  })
+})
+
+test('a PBFT member that is under repair, but whose journal has no hole, is salvaged up to its last record', () => {
+  const cluster = startWithWrites('pbft', 3)
+  cluster.run(500)
+
+  cluster.isolate('a')
+  cluster.act('a', () => void cluster.startPut('a', 4))
+  // The member stops as soon as the request is in its journal, so that no other record follows.
+  cluster.run(50, () => salvage(cluster, 'a', 'pbft').all.includes(4))
+  cluster.kill('a')
+
+  // The salvage restores an engine from the journal. Make that engine report that it is under repair.
+  const parts = engineParts({ engine: 'pbft' })
+  const engine: typeof parts.engine = (env) =>
+    Object.defineProperty(parts.engine(env), 'status', { value: { repairing: true } })
+
+  expect(salvage(cluster, 'a', 'pbft', { ...parts, engine })).toMatchObject({
+    all: numbersFromTo(1, 4),
+    damage: [expect.stringContaining('lost records')],
+  })
+})

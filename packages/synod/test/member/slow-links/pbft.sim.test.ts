@@ -1,0 +1,57 @@
+import { describe, expect, test, vi } from 'vitest'
+import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/slow-links.ts'
+
+// Over long links, PBFT has several commands in flight without extra delay, and keeps its primary, the member a.
+//
+// Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
+// returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `agree()` runs until
+// all members have the same state.
+
+describe('PBFT between regions', () => {
+  test('a write takes three message delays at the primary, and four at a backup', () => {
+    const { timeWrites } = startLedByA('pbft', { links: regionalLink })
+
+    const atPrimary = timeWrites(['a'], { bytes: 100, count: 100, interval: 3 })
+    const atBackups = timeWrites(['b', 'c'], { bytes: 100, count: 100, interval: 3 })
+
+    const messageDelay = regionalLink.roundTrip / 2
+    expect(Math.max(...atPrimary)).toBeLessThan(1.2 * (3 * messageDelay))
+    expect(Math.max(...atBackups)).toBeLessThan(1.2 * (4 * messageDelay))
+  })
+
+  test('a member has one command in flight while a peer runs an earlier release', () => {
+    const { cluster, timeWrites } = startLedByA('pbft', { links: regionalLink })
+    vi.spyOn(cluster.present('a').core.links, 'releaseOf').mockImplementation((id) =>
+      id === 'd' ? 'earlier' : 'current',
+    )
+
+    // A write takes 90 ms. The second begins 10 ms after the first, waits 80 ms for it, and then takes its own 90 ms.
+    const [, secondLatency] = timeWrites(['a'], { bytes: 100, count: 2, interval: 10 })
+    expect(secondLatency).toBeGreaterThan(170)
+  })
+
+  test('the operations of a skipped command are proposed again, and applied once', () => {
+    const { cluster, timeWrites } = startLedByA('pbft', { links: regionalLink })
+    const { engine } = cluster.present('a')
+    const receive = engine.receive.bind(engine)
+    // A request names its sender's previous one in `after`, so that the primary queues it behind that one. Without the
+    // field, each request replaces the one that is waiting, which is thereby skipped.
+    engine.receive = (message, from) => receive({ ...(message as object), after: undefined }, from)
+
+    const latencies = timeWrites(['b'], { bytes: 4, count: 5, interval: 10 })
+    // A write at a backup takes 120 ms, and a skipped one is made twice.
+    expect(Math.max(...latencies)).toBeGreaterThan(2 * 120)
+    expect(latencies).not.toContain(Infinity)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.read('c')).toHaveLength(5)
+  })
+})
+
+test('PBFT keeps its primary if a large value must reach the only distant replica', () => {
+  const { cluster, timeWrites } = startLedByA('pbft', { linksTo: { c: slowestLink } })
+
+  cluster.kill('b')
+  const [latency] = timeWrites(['a'], { bytes: 1_400_000 })
+  expect(latency).toBeLessThan(2000)
+  expect(cluster.present('d').status.term).toBe(0)
+})

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest'
+import { defaultMemberOptions } from '../../../src/member/index.ts'
+import { exactly, regionalLink, startLedByA } from '../../fixtures/member/slow-links.ts'
+
+// A Raft follower fetches a snapshot in chunks. Over a long link, it requests many at once, and few of them twice.
+//
+// Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
+// returns their latencies. A failure counts as Infinity. `run(ms, until)` returns whether `until` became true in that
+// time. `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops it
+// by returning false.
+
+test('a snapshot transfer stops repeating its requests once a stalled link has recovered', () => {
+  // A chunk takes as long as one of the default size does at 10 Mbit/s.
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 8192 }
+  const { cluster, timeWrites, messageTypeOf } = startLedByA('raft', {
+    linksTo: { c: { roundTrip: 300, megabits: 10 / 32 } },
+    options: { snapshots },
+  })
+
+  cluster.kill('c')
+  // Enlarge the state, so that its snapshot has about 100 chunks. The writes then trigger that snapshot.
+  for (const machine of cluster.machines.values()) machine.operations = Array.from({ length: 200_000 }, () => 0)
+  timeWrites(['a'], { bytes: 4, count: 30, interval: 10 })
+  cluster.run(1000)
+
+  // The 21st chunk takes three seconds to arrive. The link is restored at the next frame.
+  const stall = { latency: exactly(3000) }
+  let chunks = 0
+  cluster.onFrame = (_from, _to, frame) => {
+    const isChunk = messageTypeOf(frame) === 'chunk'
+    if (isChunk) chunks++
+
+    if (isChunk && chunks === 21) cluster.link('a>c').impair(stall)
+    else cluster.link('a>c').restore(stall)
+    return true
+  }
+
+  cluster.start('c')
+  expect(cluster.run(60_000, () => cluster.logs.includes('c info installed a snapshot'))).toBe(true)
+  // Only some of the chunks were sent twice.
+  expect(chunks).toBeLessThan(140)
+})
+
+test('a snapshot transfer keeps many requests in flight', () => {
+  const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 32 }
+  const { cluster, timeWrites, messageTypeOf } = startLedByA('raft', { links: regionalLink, options: { snapshots } })
+
+  cluster.kill('c')
+  timeWrites(['a'], { bytes: 4, count: 4000, interval: 0.05 })
+  cluster.run(1000)
+
+  const chunkTimes: number[] = []
+  cluster.onFrame = (_from, _to, frame) => {
+    if (messageTypeOf(frame) === 'chunk') chunkTimes.push(cluster.now)
+    return true
+  }
+  cluster.start('c')
+  expect(cluster.agree()).toBe(true)
+
+  expect(chunkTimes.length).toBeGreaterThan(400)
+  const roundTrips = (Math.max(...chunkTimes) - Math.min(...chunkTimes)) / regionalLink.roundTrip
+  expect(roundTrips).toBeLessThan(10)
+})

@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest'
+import { numbersFromTo, TallyCluster } from '../../fixtures/member/tally-cluster.ts'
+
+// A Raft member that has missed entries which the leader has since discarded catches up from the leader's snapshot.
+// Pitfalls are listed by number in verify/pitfalls.md.
+//
+// The simulated cluster replicates a list of numbers. `startPut(member, number)` submits one without waiting.
+// `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running member. `agree()` runs until
+// all members have the same state.
+
+describe('a member', () => {
+  it('catches up from a chunked snapshot after a long absence', () => {
+    const cluster = new TallyCluster()
+    cluster.startAll()
+    cluster.puts(1, 5)
+    const [away = 'b', writer = 'c'] = cluster.followers()
+    cluster.kill(away)
+    cluster.putsAt(writer, 6, 400)
+
+    cluster.start(away)
+
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.machines.get(away)?.operations).toEqual(numbersFromTo(1, 400))
+    expect(cluster.logs).toContain(`${away} info installed a snapshot`)
+  })
+
+  it('pitfall F4: a client whose command is covered by an installed snapshot gets Unknown promptly', () => {
+    const cluster = new TallyCluster()
+    cluster.startAll()
+    const [away = 'b', writer = 'c'] = cluster.followers()
+    const write = cluster.startPut(away, 1000)
+
+    // The command reaches the leader and is committed, but its origin never hears of that.
+    cluster.run(0.2)
+    for (const other of cluster.members) cluster.dropMessages({ from: other, to: away })
+    cluster.putsAt(writer, 1, 300)
+    expect(write.outcome).toBeUndefined()
+
+    cluster.heal()
+    const healed = cluster.now
+    cluster.run(20_000, () => write.outcome !== undefined)
+
+    expect(write.outcome).toMatchObject({ name: 'Unknown' })
+    expect(cluster.now - healed).toBeLessThan(3_000)
+    expect(cluster.logs).toContain(`${away} info installed a snapshot`)
+  })
+
+  it('pitfall F1: a member that needs a snapshot catches up despite repeated interruptions', () => {
+    const cluster = new TallyCluster()
+    cluster.startAll()
+    const [away = 'b', writer = 'c'] = cluster.followers()
+    cluster.kill(away)
+    cluster.putsAt(writer, 1, 1500)
+
+    // Until it has installed the snapshot, the member is connected for only 7 ms at a time.
+    cluster.start(away)
+    for (let i = 0; i < 200 && cluster.present(away).applied === 0; i++) {
+      cluster.run(7)
+      cluster.isolate(away)
+      cluster.run(20)
+      cluster.heal()
+    }
+
+    expect(cluster.agree()).toBe(true)
+    // The interruptions have caused few elections, if any.
+    const leader = cluster.leader() ?? 'a'
+    expect(cluster.present(leader).status.term).toBeLessThan(5)
+  })
+})
