@@ -2,7 +2,7 @@ import type { Milliseconds, NodeId } from '../core/index.ts'
 import type { Check } from './check.ts'
 import { pick } from './plan/draws.ts'
 import type { SubjectRun } from './subject-run.ts'
-import type { LinkImpairment } from './virtual/virtual-link.ts'
+import type { LinkImpairment } from './virtual/link-impairment.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 

@@ -19,6 +19,7 @@ import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageFailure } from '../machine/index.ts'
 import { lastWriterOf } from './bookmark.ts'
+import { headerUpdateSql, sumIsCurrent, sumIsPrevious } from './checksum-header.ts'
 import { chunkBytes } from './medium.ts'
 import { damaged, failureOf, openDatabase } from './node-sqlite.ts'
 import { OpenFiles } from './open-files.ts'
@@ -26,15 +27,8 @@ import { PageSource } from './page-source.ts'
 import { PageSum } from './page-sum.ts'
 import { Pages } from './pages.ts'
 
-/** The `application_id` ("Synd") if `user_version` has the sum of the last commit. */
-const sumIsCurrent = 0x53796e64
-/** The `application_id` ("sYND") if `user_version` still has the sum of the commit before. */
-const sumIsPrevious = 0x73594e44
-
-// Offsets in the header of a database file.
+/** Where the number of pages is in the header of a database file. */
 const pageCountOffset = 28
-const userVersionOffset = 60
-const applicationIdOffset = 68
 
 /** A database file with a checksum. Its owner must commit through `commit`, and calls `verify` to scan for damage. */
 export class CheckedFile {
@@ -114,7 +108,7 @@ export class CheckedFile {
   commit(): void {
     const sum = this.knownSum()
     this.whileReading(() => {
-      this.db.exec(`${headerWith(sumIsPrevious, sum)}; COMMIT`)
+      this.db.exec(`${headerUpdateSql(sumIsPrevious, sum)}; COMMIT`)
       this.storeSum(sum)
     })
   }
@@ -161,7 +155,7 @@ export class CheckedFile {
     // If the file has shrunk, the scan may be beyond its new end.
     scan.pages = Math.min(scan.pages, count)
     this.sum = sum
-    this.db.exec(`BEGIN; ${headerWith(sumIsCurrent, sum)}; COMMIT`)
+    this.db.exec(`BEGIN; ${headerUpdateSql(sumIsCurrent, sum)}; COMMIT`)
   }
 
   /**
@@ -254,21 +248,4 @@ export class CheckedFile {
     for (const connection of closingOrder) connection.close()
     this.files.close()
   }
-}
-
-/** Returns the bytes to write into the header of a closed database file, to give it this checksum. */
-export function headerStamp(sum: number): { readonly offset: number; readonly bytes: Uint8Array }[] {
-  const field = (value: number): Uint8Array => {
-    const bytes = Buffer.alloc(4)
-    bytes.writeInt32BE(value)
-    return bytes
-  }
-  return [
-    { offset: userVersionOffset, bytes: field(sum) },
-    { offset: applicationIdOffset, bytes: field(sumIsCurrent) },
-  ]
-}
-
-function headerWith(applicationId: number, sum: number): string {
-  return `PRAGMA application_id = ${applicationId}; PRAGMA user_version = ${sum}`
 }

@@ -23,9 +23,9 @@ function startCheckpoint(name: string) {
 }
 
 test.each([
-  ['completes', 'state.sqlite'],
-  ['fails', 'missing/state.sqlite'],
-])('a checkpoint that %s wakes the member', async (_, name) => {
+  { outcome: 'completes', name: 'state.sqlite' },
+  { outcome: 'fails', name: 'missing/state.sqlite' },
+])('a checkpoint that $outcome wakes the member', async ({ name }) => {
   const { checkpointer, wake } = startCheckpoint(name)
 
   await expect.poll(() => wake, { timeout: 20_000 }).toHaveReturnedWith(false)

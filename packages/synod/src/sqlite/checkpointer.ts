@@ -48,6 +48,7 @@ const program = `
 /** Decides when a checkpoint is due, and has the worker run it. The owner calls `advance` after each commit. */
 export class Checkpointer {
   private readonly files: OpenFiles
+  /** Its only element is the state of the worker: `idle`, `requested` or `running`. */
   private readonly state = new Int32Array(new SharedArrayBuffer(4))
   private worker: Worker | undefined
   private failure: Error | undefined
@@ -132,6 +133,7 @@ export class Checkpointer {
 
     Atomics.store(this.state, 0, requested)
     this.worker ??= this.startWorker()
+    // The message only wakes the worker. The request itself is in `state`, where `close` can withdraw it.
     this.worker.postMessage(undefined, [])
   }
 

@@ -15,7 +15,7 @@
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { SnapshotSource } from '../core/index.ts'
-import { headerStamp } from './checked-file.ts'
+import { headerStamp } from './checksum-header.ts'
 import { chunkBytes } from './medium.ts'
 import { PageSum } from './page-sum.ts'
 import { nothingYet, ScratchFile } from './scratch-file.ts'
@@ -147,8 +147,12 @@ function* vacuum(from: string, to: string): Generator<Uint8Array> {
   const worker = new Worker(program, { eval: true, workerData: { from, to }, execArgv: ['--no-warnings'] })
   // The listeners fill this in while the generator is suspended.
   const exit: { code?: number; error?: Error } = {}
-  worker.on('error', (error: Error) => (exit.error = error))
-  worker.on('exit', (code) => (exit.code = code))
+  worker.on('error', (error: Error) => {
+    exit.error = error
+  })
+  worker.on('exit', (code) => {
+    exit.code = code
+  })
 
   try {
     while (exit.code === undefined) yield nothingYet

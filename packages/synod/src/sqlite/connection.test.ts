@@ -7,14 +7,11 @@ import { Connection } from './connection.ts'
 
 // Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
 //
-// A store applies many commands in one SQLite transaction, which `save(store, index)` commits. The fixture provides:
+// A store applies many commands in one SQLite transaction, which `save(store, index)` commits. `open` starts one at
+// version 1, with a table `t` whose unique column `v` is listed by `values`. `followedBy(sql)` is a machine whose
+// version 2 adds that migration: `store.migrate(2, …)` upgrades to it, and `store.reset(2)` starts afresh at it.
 //
-// - `open`, which starts a store at version 1. It has a table `t` with a unique column `v`, which `values` lists.
-// - `followedBy(sql)`, a machine whose version 2 adds this migration. `store.migrate(2, …)` upgrades to that version,
-//   and `store.reset(2)` starts afresh at it.
-// - `run`, which applies SQL as a command, and `perform`, which applies a function.
-// - `tentatively`, which keeps a change unless it throws.
-// - `sumOf`, the checksum of the database.
+// `run` applies SQL as a command, `perform` applies a function, and `tentatively` keeps any change unless it throws.
 
 const largest = 2n ** 63n - 1n
 /** Creates a table whose IDs come from a sequence. The sequence is exhausted once it reaches `largest`. */
@@ -27,13 +24,22 @@ const ranked = `SELECT * FROM f ('a') ORDER BY rank`
 /** SQLite ignores the byte order mark before ROLLBACK, so a conflict in this statement ends the whole transaction. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (1)'
 
-// Each case has the failing SQL, the migration that prepares it, and a part of the error.
 test.each([
-  ['INSERT INTO a (v) VALUES (1)', `${sequenceTable}; UPDATE sqlite_sequence SET seq = ${largest}`, 'AUTOINCREMENT'],
-  [`INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`, sequenceTable, 'AUTOINCREMENT'],
-  [ranked, brokenIndex, 'rebuild the index'],
-  [rollingBack, '', 'UNIQUE'],
-])('only its own command is rejected by %s', (sql, migration, reason) => {
+  {
+    cause: 'an exhausted sequence',
+    migration: `${sequenceTable}; UPDATE sqlite_sequence SET seq = ${largest}`,
+    sql: 'INSERT INTO a (v) VALUES (1)',
+    reason: 'AUTOINCREMENT',
+  },
+  {
+    cause: 'a sequence that it exhausts itself',
+    migration: sequenceTable,
+    sql: `INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`,
+    reason: 'AUTOINCREMENT',
+  },
+  { cause: 'a corrupt full-text index', migration: brokenIndex, sql: ranked, reason: 'rebuild the index' },
+  { cause: 'a conflict under OR ROLLBACK', migration: '', sql: rollingBack, reason: 'UNIQUE' },
+])('a command that fails because of $cause is the only one rejected', ({ migration, sql, reason }) => {
   const store = open(folder(), followedBy(migration))
   store.reset(2)
   run(store, 'INSERT INTO t (v) VALUES (1)')
@@ -54,14 +60,6 @@ test('a migration that exhausts a sequence fails alone', () => {
 
   save(store, 1)
   expect(values(store)).toEqual([1])
-})
-
-test('a new cluster runs ANALYZE, even if the empty database was saved before', () => {
-  const store = open(folder(), followedBy('INSERT INTO t (v) VALUES (1); ANALYZE'))
-  save(store, 1)
-
-  store.reset(2)
-  expect(run(store, 'SELECT tbl FROM sqlite_stat1')).toEqual([{ tbl: 't' }])
 })
 
 test('a read that ruins the transaction fails alone, and the unsaved commands are restored exactly', () => {
@@ -86,12 +84,14 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
   let draws = 0
   const drawing = { ...context, random: () => ++draws / 10 }
   tentatively(store, () => store.apply((db) => db.prepare('INSERT INTO t (v) VALUES (randomblob(2))').run(), drawing))
-  const before = [values(store), sumOf(store)]
+  const valuesBefore = values(store)
+  const sumBefore = sumOf(store)
 
   expect(() => store.state.prepare(ranked).all()).toThrow('rebuild the index')
   save(store, 2)
 
-  expect([values(store), sumOf(store)]).toEqual(before)
+  expect(values(store)).toEqual(valuesBefore)
+  expect(sumOf(store)).toBe(sumBefore)
 })
 
 test('a full disk fails a read alone, but is a failure of the storage in a command', () => {
@@ -106,21 +106,9 @@ test('a full disk fails a read alone, but is a failure of the storage in a comma
 
   // `query` and `write` prepare the SQL, and call the given function to run it.
   expect(() => connection.query('read', context, 'SELECT 1', runOutOfSpace)).toThrow(/^database or disk is full/)
+  // `check` would throw if the read had marked the storage as failed.
   expect(() => connection.check()).not.toThrow()
 
   const parameterBytes = 0
   expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, parameterBytes)).toThrow(StorageFailure)
-})
-
-test('temporary files go to the directory of a database that is open', () => {
-  using db = new DatabaseSync(':memory:')
-  const setting = (): unknown => db.prepare('PRAGMA temp_store_directory').get()?.['temp_store_directory']
-  const members = [folder(), folder()].map((directory) => ({ directory, store: open(directory) }))
-
-  // The oldest database that is still open decides.
-  for (const { directory, store } of members) {
-    expect(setting()).toBe(directory)
-    store.close()
-  }
-  expect(setting()).toBeUndefined()
 })

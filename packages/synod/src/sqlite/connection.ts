@@ -11,9 +11,10 @@ import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
 import type { Boundary } from './recording.ts'
 import { redoBytesMax, RedoLog, type RedoMark } from './redo-log.ts'
 import { holdsSettings, reloadSettings } from './settings.ts'
-import { firstWordOf, refusalOfAccess, refusalOfClauses, refusalOfKind, withoutByteOrderMark } from './sql-rules.ts'
+import { refusalOfAccess, refusalOfClauses, refusalOfKind } from './sql-rules.ts'
+import { firstWordOf, withoutByteOrderMark } from './sql-tokens.ts'
 import type { Role, SpecialTables } from './sql-rules.ts'
-import { tablesOf } from './tables.ts'
+import { cascadingTablesQuery, floatColumnsQuery, shadowTablesQuery, tablesOf } from './tables.ts'
 import { VirtualChecksum } from './virtual-checksum.ts'
 import { VirtualRowids } from './virtual-rowids.ts'
 
@@ -456,7 +457,8 @@ export class Connection {
   /** Runs all statements of a migration, between `begin` and `keep` or `undo`. Returns a checksum of its rows. */
   migrate(sql: string, inputs: Inputs): number {
     this.isMigration = true
-    this.runWithRedo(inputs, 0, (given) => this.runScript(sql, given))
+    const parameterBytes = 0
+    this.runWithRedo(inputs, parameterBytes, (given) => this.runScript(sql, given))
     return this.orFailStorage(() => this.migrationChecksum.finish())
   }
 
@@ -525,20 +527,8 @@ export class Connection {
     const names = (sql: string): Set<string> =>
       new Set(this.runInternal(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
 
-    // A `rootpage` of 0 marks a virtual table.
-    this.floatColumns = names(
-      `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
-       WHERE owner.type = 'table' AND owner.rootpage > 0
-         AND (field.type LIKE '%REAL%' OR field.type LIKE '%FLOA%' OR field.type LIKE '%DOUB%')`,
-    )
-    this.tables = {
-      shadows: names(`SELECT name FROM pragma_table_list WHERE type = 'shadow'`),
-      cascading: names(
-        `SELECT key."table" AS name FROM sqlite_master AS child, pragma_foreign_key_list(child.name) AS key
-         WHERE child.type = 'table' AND lower(key."table") <> lower(child.name)
-           AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT')`,
-      ),
-    }
+    this.floatColumns = names(floatColumnsQuery)
+    this.tables = { shadows: names(shadowTablesQuery), cascading: names(cascadingTablesQuery) }
 
     this.rowids.setSchema(this.orFailStorage(() => tablesOf(this.db)))
     // `rowids` has noted which tables each cached statement writes to. New triggers may have changed that.

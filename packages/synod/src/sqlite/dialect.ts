@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { isInstance } from '../core/index.ts'
+import { isInstance, present } from '../core/index.ts'
 import { openDatabase } from './node-sqlite.ts'
 
 /**
@@ -15,9 +15,8 @@ import { openDatabase } from './node-sqlite.ts'
  */
 export function libraryName(): string {
   const db = openDatabase(':memory:')
-  const { version, float, text } = {
-    ...db.prepare(`SELECT sqlite_version() AS version, '' || (0.1 + 0.2) AS float, char(0) AS text`).get(),
-  }
+  const probe = db.prepare(`SELECT sqlite_version() AS version, '' || (0.1 + 0.2) AS float, char(0) AS text`)
+  const { version, float, text } = present(probe.get(), 'the query has one row')
   db.close()
 
   // 0.1 + 0.2 is 0.30000000000000004, which 15 digits round to 0.3.

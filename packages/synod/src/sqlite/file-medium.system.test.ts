@@ -1,20 +1,15 @@
-import fs, { cpSync, statSync } from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
+import { cpSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { copy, first, folder, open, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 
-// Goal: a database's file is looked after: it shrinks, its write-ahead log (WAL) is watched, and snapshots replace it.
+// Goal: a database's file is maintained: it shrinks after deletions, and its write-ahead log (WAL) is watched.
 //
-// Method: real files, with these helpers:
-//
-// - `open(directory, machine?, options?)` starts a storage. The default machine, `first`, has the tables `t` and
-//   `loose`. Opening a database checks its file against the stored checksum, and throws if they differ.
-// - `run` applies SQL as a command, and `save(store, index)` commits as of that log index.
-// - `copy(snapshot, store, index)` installs a snapshot.
-// - `files.verify` does one step of background maintenance.
+// `open(directory, machine?, options?)` starts a storage on real files, and throws if they do not match their checksum.
+// The default machine, `first`, has the tables `t` and `loose`. `run` applies SQL as a command, and
+// `save(store, index)` commits as of that log index. `files.verify` does one step of background maintenance.
 
 const mebibyte = 2 ** 20
 const patiently = { timeout: 60_000, interval: 1 }
@@ -33,7 +28,8 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
   for (const round of [1, 2]) {
     // The file grows, with a row near its end that must move when it shrinks.
     fill(store, 10)
-    run(store, `INSERT INTO loose (rowid, v) VALUES (${10 * round}, printf('%.9000c', 'y'))`)
+    const lastRowid = 10 * round
+    run(store, `INSERT INTO loose (rowid, v) VALUES (${lastRowid}, printf('%.9000c', 'y'))`)
     const sizeAfterSave = (): number => {
       save(store, round)
       return sizeAfterMaintenance()
@@ -47,7 +43,7 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
     // Copying the database verifies its checksum.
     const other = open(folder())
     copy(store.snapshot(), other, 1)
-    expect(run(other, 'SELECT max(rowid) AS last FROM loose')).toEqual([{ last: 10 * round }])
+    expect(run(other, 'SELECT max(rowid) AS last FROM loose')).toEqual([{ last: lastRowid }])
   }
 })
 
@@ -102,44 +98,4 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
   // The warning is not repeated while the WAL grows only a little.
   await write(1)
   expect(warnings).toHaveLength(1)
-})
-
-test('an installation replaces more records than fit in one step', () => {
-  const store = open(folder())
-  const other = open(folder())
-  // Beside the user's tables, a storage keeps Synod's own records, which are texts by name. An installation replaces
-  // them, 500 in each step. The two sets here overlap by half, and every second value in the overlap stays the same.
-  const records = (from: number): Map<string, string> =>
-    new Map(Array.from({ length: 1200 }, (_, i) => [`${from + i}`, i % 2 === 0 ? 'same' : `${from}`]))
-  const machineVersion = 1
-  store.reset(machineVersion)
-  store.files?.save(1, records(0))
-
-  // The snapshot's file contains the first set of records, and the installation must leave exactly the second.
-  const progress = { index: 5, records: records(600) }
-  const source = store.snapshot()
-  const sink = other.install(machineVersion, progress)
-  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
-  sink.finish()
-
-  expect(other.files?.saved()).toEqual(progress)
-})
-
-test('a snapshot is installed on a file system that cannot sync a directory', () => {
-  const source = open(folder())
-  run(source, 'INSERT INTO t (v) VALUES (7)')
-  save(source, 1)
-  const target = open(folder())
-
-  const fsync = vi.spyOn(fs, 'fsyncSync').mockImplementation((descriptor) => {
-    if (fs.fstatSync(descriptor).isDirectory()) throw Object.assign(new Error('EINVAL: fsync'), { code: 'EINVAL' })
-  })
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    fsync.mockRestore()
-    syncBuiltinESMExports()
-  })
-  copy(source.snapshot(), target, 1)
-
-  expect(run(target, 'SELECT v FROM t')).toEqual([{ v: 7 }])
 })

@@ -1,6 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { nodeSqlite } from './node-sqlite.ts'
-import { firstWordOf, leadingTokensOf, type Access } from './sql-rules.ts'
+import type { Access } from './sql-rules.ts'
+import { firstWordOf, leadingTokensOf } from './sql-tokens.ts'
 
 /**
  * Matches `PRAGMA foreign_key_check`, `PRAGMA foreign_keys = …` and `PRAGMA defer_foreign_keys = …`, as upper-case

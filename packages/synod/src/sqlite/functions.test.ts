@@ -35,10 +35,11 @@ test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
 
 test('a cached statement gets the time of each command', () => {
   const store = open()
-  const at = (now: number): unknown =>
+  const queryAt = (now: number): unknown =>
     tentatively(store, () => store.apply((db) => db.prepare('SELECT unixepoch() AS at').get(), { ...context, now }))
 
-  expect([at(1000), at(2000)]).toEqual([{ at: 1 }, { at: 2 }])
+  expect(queryAt(1000)).toEqual({ at: 1 })
+  expect(queryAt(2000)).toEqual({ at: 2 })
 })
 
 test('until the upgrade is finalized, a command calls date functions only where earlier releases do', () => {

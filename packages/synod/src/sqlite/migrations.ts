@@ -11,7 +11,7 @@ import { emptyBookmark, writeBookmark } from './bookmark.ts'
 import { Connection } from './connection.ts'
 import type { Inputs } from './functions.ts'
 import { openDatabase } from './node-sqlite.ts'
-import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
+import { tokensOf, withoutByteOrderMark } from './sql-tokens.ts'
 
 /** Returns a hash of a migration's tokens, so that editing its comments or white space does not change the result. */
 export function fingerprintOf(migration: string): number {

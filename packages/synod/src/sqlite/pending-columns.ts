@@ -10,7 +10,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { ReadonlyDatabase } from './database.ts'
-import { tokensOf } from './sql-rules.ts'
+import { tokensOf } from './sql-tokens.ts'
 
 /** Maps each pending column, as `table.column` in lower case, to its default as an SQL expression. */
 export type PendingColumns = ReadonlyMap<string, string>
@@ -34,7 +34,7 @@ export const pendingColumnsOf: WeakMap<
 > = new WeakMap()
 
 /** Lists the columns of all tables and views. */
-export function columnsOf(db: DatabaseSync): Column[] {
+export function allColumnsOf(db: DatabaseSync): Column[] {
   const rows = db.prepare(
     `SELECT t.name AS owner, t.type, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c
      WHERE t.type IN ('table', 'view')`,

@@ -1,11 +1,8 @@
-import { statSync } from 'node:fs'
-import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
-import { contentsOf, openWith, replay, speculate, type Recorded, type Work } from '../../test/fixtures/sqlite-runs.ts'
-import { copy, folder, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
-import { choose, present, seeded, type RandomState } from '../core/index.ts'
-import { Connection } from './connection.ts'
+import { contentsOf, replay, speculate, type Recorded, type Work } from '../../test/fixtures/sqlite-runs.ts'
+import { copy, folder, save } from '../../test/fixtures/sqlite-store.ts'
+import { openStore, rankedQuery } from '../../test/fixtures/sqlite/tricky-schema.ts'
+import { choose, seeded, type RandomState } from '../core/index.ts'
 import type { Database, SqlValue } from './database.ts'
 
 // With `execution: 'leader'`, the leader runs commands in a _speculation_: it records their statements, and then undoes
@@ -16,22 +13,7 @@ import type { Database, SqlValue } from './database.ts'
 // save. Method: random commands on a leader with a real file and with runs in flight, and on a follower that saves at
 // other times. `replay` itself compares the rows, and fails if they differ.
 
-const schema = `
-  CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE, at DEFAULT (unixepoch('subsec')));
-  CREATE TABLE child (parent REFERENCES t ON DELETE CASCADE, token DEFAULT (randomblob(2)));
-  CREATE TABLE log (v);
-  CREATE VIRTUAL TABLE words USING fts5 (v);
-  CREATE VIRTUAL TABLE boxes USING rtree (id, low, high);
-  CREATE TRIGGER logs AFTER DELETE ON t BEGIN INSERT INTO log VALUES (old.v), (random()); END;
-  CREATE TRIGGER indexes AFTER INSERT ON t BEGIN INSERT INTO words VALUES ('row ' || new.id); END`
-
-/** Corrupts a full-text index, by deleting a row from it that it never had. */
-const brokenIndex = `CREATE VIRTUAL TABLE broken USING fts5 (v, content = '');
-  INSERT INTO broken (rowid, v) VALUES (1, 'a'); INSERT INTO broken (broken, rowid, v) VALUES ('delete', 7, 'z')`
-
-// These two statements make SQLite roll back the whole transaction, and not only their own changes. The first reads the
-// corrupt index. The second violates UNIQUE under `OR ROLLBACK`, with a byte order mark that SQLite ignores.
-const ranked = `SELECT * FROM broken ('a') ORDER BY rank`
+/** Violates UNIQUE, which ends the whole transaction under `OR ROLLBACK`. SQLite ignores the byte order mark. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (?), (1), (1)'
 
 /** Each has one parameter. */
@@ -52,7 +34,7 @@ const statements = [
   'DELETE FROM boxes WHERE low < length(?)',
   'SELECT randomblob(3), count(*), ? FROM t',
   `SELECT count(*), ? FROM words ('row')`,
-  `SELECT ? FROM (${ranked})`,
+  `SELECT ? FROM (${rankedQuery})`,
   rollingBack,
 ]
 const parameters = [0, -0, 1, 2, 0.5, Number.NaN, Infinity, 2n ** 62n, 'a', 'a\0b', '\udc00', Buffer.of(1), null, true]
@@ -84,10 +66,6 @@ function runRandomSteps(dice: RandomState, db: Database, random: () => number): 
   }
 }
 
-function openStore(directory?: string): Store {
-  return openWith(`${schema}; ${brokenIndex}`, directory)
-}
-
 test.each([1, 2])('random commands have the same effect on all members, with seed %i', (seed) => {
   const dice = seeded(seed)
   const directory = folder()
@@ -101,6 +79,7 @@ test.each([1, 2])('random commands have the same effect on all members, with see
     const firstStamp = 2 * round
     inFlight.push(...speculate(leader, inFlight, firstStamp, [work, work]))
 
+    // Up to five of the oldest runs are committed.
     for (const committed of inFlight.splice(0, choose(dice, 6))) {
       replay(leader, committed)
       replay(follower, committed)
@@ -124,44 +103,4 @@ test.each([1, 2])('random commands have the same effect on all members, with see
 
   leader.close()
   expect(contentsOf(openStore(directory))).toEqual(contentsOf(follower))
-})
-
-test.each<[string, (store: Store) => void]>([
-  ['no transaction', () => undefined],
-  ['a transaction with a command', (store) => run(store, `INSERT INTO t (v) VALUES ('unsaved')`)],
-  ['a transaction with only a rejection', (store) => expect(() => run(store, 'SELECT x')).toThrow('no such column')],
-])('a speculation survives the loss of the whole transaction, if it began in %s', (_, prepare) => {
-  const directory = folder()
-  const leader = openStore(directory)
-  save(leader, 1)
-  prepare(leader)
-  const insert: Work = (db) => db.prepare('INSERT INTO t (v) VALUES (random())').run()
-  const loseTransaction: Work = (db) => db.prepare(ranked).all()
-  const walBytes = (): number => statSync(join(directory, 'state.sqlite-wal')).size
-  const walBytesBefore = walBytes()
-
-  const runs = speculate(leader, [], 1, [insert, loseTransaction, insert])
-
-  expect(runs[1]?.outcome).toContain('rebuild the index')
-  // Nothing was committed to the file: its write-ahead log has not grown.
-  expect(walBytes()).toBe(walBytesBefore)
-
-  for (const recorded of runs) replay(leader, recorded)
-  save(leader, 2)
-  leader.close()
-  // The file has the rows that the last command saw in the speculation.
-  expect(contentsOf(openStore(directory))).toEqual(present(runs[2], 'it has run').seen)
-})
-
-test('a speculation leaves no transaction open that would delay the maintenance of the file', () => {
-  using db = new DatabaseSync(':memory:')
-  const connection = new Connection(db)
-
-  connection.speculate(() => {
-    // An empty command that succeeds.
-    connection.begin()
-    connection.keep()
-  })
-
-  expect(db.isTransaction).toBe(false)
 })

@@ -11,7 +11,9 @@
  */
 import { isPlainObject } from '../core/index.ts'
 import { decodeValue, encodeValue, forEachWrite, type Writes } from '../machine/index.ts'
-import { isSqlValue, type Bound, type Database, type Method, type SqlParameters } from './database.ts'
+import type { Database, SqlParameters } from './database.ts'
+import { isSqlValue } from './parameters.ts'
+import type { Bound, Method } from './prepare.ts'
 import type { Inputs } from './functions.ts'
 import { mayWrite } from './sql-rules.ts'
 

@@ -1,15 +1,14 @@
 import { expect, test } from 'vitest'
-import { contentsOf, openWith, replay, speculate, type Work } from '../../test/fixtures/sqlite-runs.ts'
-import { context, folder, open, perform, run, save, tentatively } from '../../test/fixtures/sqlite-store.ts'
+import { contentsOf } from '../../test/fixtures/sqlite-runs.ts'
+import { context, folder, open, run, save, tentatively } from '../../test/fixtures/sqlite-store.ts'
 import type { Store } from '../../test/fixtures/sqlite-store.ts'
 import { sqlite, type Database } from './index.ts'
 
-// Goal: what a statement writes depends only on the database, and not on what its connection has seen before. SQLite
-// caches the planner's statistics and the options of FTS5 in memory. Method: compare a connection that may have stale
-// ones with a fresh one.
+// SQLite caches the planner's statistics in memory. Goal: the order in which a statement writes rows depends only on
+// the database, and not on that cache. Method: compare a connection that may have stale statistics with a fresh one.
 //
-// A `Store` is one member's database. `run` applies SQL to it as a command, and `perform` applies a function. `save`
-// commits the commands so far to the file, as of a log index. `contentsOf` returns all rows.
+// A `Store` is one member's database. `run` applies SQL to it as a command, and `save` commits the commands so far to
+// the file. `contentsOf` returns all rows.
 
 /** Two tables of different sizes, whose statistics decide which of them a join reads first. */
 const analyzed = `
@@ -29,13 +28,17 @@ function copyPairs(store: Store): void {
 
 const deleteStatistics = 'DELETE FROM sqlite_stat1'
 
-// Each case has a migration and a command. `SELECT 1` stands for one that does nothing.
+const doNothing = 'SELECT 1'
+
 test.each([
-  ['a migration renames a table', 'ALTER TABLE few RENAME TO other; ALTER TABLE other RENAME TO few', 'SELECT 1'],
-  ['a migration deletes the statistics', deleteStatistics, 'SELECT 1'],
-  ['a migration drops the statistics', 'DROP TABLE sqlite_stat1', 'SELECT 1'],
-  ['a command deletes the statistics', 'SELECT 1', deleteStatistics],
-])('a restart does not change a plan after %s', (_, migration, command) => {
+  {
+    what: 'a migration renames a table',
+    migration: 'ALTER TABLE few RENAME TO other; ALTER TABLE other RENAME TO few',
+  },
+  { what: 'a migration deletes the statistics', migration: deleteStatistics },
+  { what: 'a migration drops the statistics', migration: 'DROP TABLE sqlite_stat1' },
+  { what: 'a command deletes the statistics', command: deleteStatistics },
+])('a restart does not change a plan after $what', ({ migration = doNothing, command = doNothing }) => {
   const apply = (db: Database, work: (db: Database) => unknown): unknown => work(db)
   // Version 1 has the analyzed tables, and version 2 adds the migration under test.
   const previous = sqlite({ migrations: [analyzed], apply })
@@ -58,78 +61,4 @@ test.each([
   copyPairs(restarted)
 
   expect(contentsOf(restarted)).toEqual(contentsOf(running))
-})
-
-const texts = `
-  CREATE VIRTUAL TABLE texts USING fts5 (title, body);
-  INSERT INTO texts VALUES ('red', 'wine'), ('rose', 'red'), ('a', 'b'), ('c', 'd'), ('e', 'f');
-  CREATE TABLE ranks (v)`
-
-/** Sets an option of FTS5: the ranking function, in which a title now weighs ten times as much as a body. */
-const preferTitles: Work = (db) => db.prepare(`INSERT INTO texts (texts, rank) VALUES ('rank', 'bm25(10, 1)')`).run()
-const storeRanks: Work = (db) => db.prepare(`INSERT INTO ranks SELECT rank FROM texts ('red')`).run()
-
-/**
- * Opens a database whose migration is saved. While a migration is unsaved, SQLite reloads the schema at each rollback,
- * which would also discard the stale options that these tests look for.
- */
-function openSaved(): Store {
-  const store = openWith(texts, folder())
-  save(store, 1)
-  return store
-}
-
-function preferTitlesAndThrow(db: Database): never {
-  preferTitles(db, context)
-  throw new Error('undo')
-}
-
-/** Runs commands as a leader does: it records their writes, and undoes them. `replay` applies such a recording. */
-function speculateOn(leader: Store, commands: Work[]): ReturnType<typeof speculate> {
-  const randomSeed = 1
-  return speculate(leader, /* inFlight */ [], randomSeed, commands)
-}
-
-test.each<[string, (store: Store) => void]>([
-  ['a speculation', (store) => speculateOn(store, [preferTitles])],
-  ['a rejected command', (store) => expect(() => perform(store, preferTitlesAndThrow)).toThrow('undo')],
-])('the ranking function that %s has set is forgotten', (_, setAndUndo) => {
-  const leader = openSaved()
-  const follower = openSaved()
-
-  // The second time, the statement has been prepared before.
-  setAndUndo(leader)
-  setAndUndo(leader)
-
-  for (const store of [leader, follower]) perform(store, (db) => storeRanks(db, context))
-  expect(contentsOf(leader)).toEqual(contentsOf(follower))
-})
-
-test('the ranking function that a failed nested transaction has set is forgotten', () => {
-  const store = openSaved()
-  const untouched = openSaved()
-
-  perform(store, (db) => {
-    expect(() => db.transaction(() => preferTitlesAndThrow(db))).toThrow('undo')
-    storeRanks(db, context)
-  })
-
-  perform(untouched, (db) => storeRanks(db, context))
-  expect(contentsOf(store)).toEqual(contentsOf(untouched))
-})
-
-test('a ranking function applies from its own run on, and the index keeps the rows around it', () => {
-  const leader = openSaved()
-  const add: Work = (db) => db.prepare(`INSERT INTO texts VALUES ('red', 'red')`).run()
-  const preferAndAdd: Work = (db, given) => [preferTitles(db, given), add(db, given)]
-
-  const runs = speculateOn(leader, [add, storeRanks, preferAndAdd, storeRanks, add])
-  // `replay` fails unless each command leaves the same rows, and so the same ranks, as in the speculation.
-  for (const recorded of runs) replay(leader, recorded)
-  save(leader, 2)
-
-  // Three rows match "red" at the first `storeRanks`, and four at the second.
-  expect(run(leader, 'SELECT count(*) AS n FROM ranks')).toEqual([{ n: 3 + 4 }])
-  // This statement throws if the index does not match the table.
-  expect(run(leader, `INSERT INTO texts (texts) VALUES ('integrity-check')`)).toEqual([])
 })

@@ -1,6 +1,6 @@
 /**
- * The rules for a user's SQL, and the small tokenizer that they need. A statement is refused if its result could differ
- * between members, or if it could disturb the other commands in its transaction. There are three checks:
+ * The rules for a user's SQL. A statement is refused if its result could differ between members, or if it could disturb
+ * the other commands in its transaction. There are three checks:
  *
  * - `refusalOfKind` looks at the statement's first word.
  * - `refusalOfAccess` looks at each table, column and function that SQLite's authorizer reports while preparing it.
@@ -11,84 +11,10 @@
  * @module
  */
 import { nodeSqlite } from './node-sqlite.ts'
+import { firstWordOf, tokensOf } from './sql-tokens.ts'
 
 /** What a statement is part of: a read, a command (`apply`) or a migration. */
 export type Role = 'read' | 'apply' | 'migration'
-
-const comment = /--[^\n]*|\/\*[^]*?(?:\*\/|$)/
-const quoted = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/
-/** Matches a comment (group 1), a quoted text or name (group 2), a word, or any other character. */
-const token = new RegExp(`(${comment.source})|(${quoted.source})|[\\w$\\u0080-\\uffff]+|\\S`, 'g')
-
-/** Splits SQL into tokens. Comments are dropped, and words that are not quoted are in upper case. */
-export function tokensOf(sql: string): string[] {
-  const tokens: string[] = []
-  for (const [text, commentText, quotedText] of sql.matchAll(token)) {
-    if (commentText === undefined) tokens.push(quotedText ?? text.toUpperCase())
-  }
-  return tokens
-}
-
-/** Returns the first word in upper case, or undefined if there is no statement. */
-export function firstWordOf(sql: string): string | undefined {
-  for (const [text, commentText] of sql.matchAll(token))
-    if (commentText === undefined && text !== ';') return text.toUpperCase()
-  return undefined
-}
-
-interface LeadingTokens {
-  /** The tokens of the first statement, in upper case, without comments and without its semicolon. */
-  tokens: string[]
-  /** The offset of the first of those tokens. */
-  start: number
-  /** The length of the text up to and including the statement's semicolon, or the whole length if it has none. */
-  length: number
-}
-
-/** Splits off the first statement. It skips the comments and stray semicolons before that. */
-export function leadingTokensOf(sql: string): LeadingTokens {
-  const tokens: string[] = []
-  let start = 0
-
-  for (const match of sql.matchAll(token)) {
-    const [text, commentText] = match
-    const hasBegun = tokens.length > 0
-    if (hasBegun && text === ';') return { tokens, start, length: match.index + 1 }
-
-    if (!hasBegun) start = match.index
-    if (commentText === undefined && text !== ';') tokens.push(text.toUpperCase())
-  }
-  return { tokens, start, length: sql.length }
-}
-
-/** Some editors begin a file with a byte-order mark. */
-export function withoutByteOrderMark(sql: string): string {
-  return sql.replace(/^\uFEFF/, '')
-}
-
-/** The parameters that a statement needs. */
-export interface Placeholders {
-  /** The minimum number of positional parameters. */
-  readonly positional: number
-  /** The named parameters, with their prefixes. */
-  readonly names: readonly string[]
-}
-
-/** Also matching the other tokens keeps a `?` inside a comment or a quoted text from counting as a placeholder. */
-const placeholderOrToken = new RegExp(`\\?\\d*|[:@][\\w$\\u0080-\\uffff]+|${token.source}`, 'g')
-
-export function placeholdersOf(sql: string): Placeholders {
-  const found = sql.match(placeholderOrToken) ?? []
-
-  // A placeholder is a bare `?`, a numbered one such as `?2`, or a named one such as `:id`, `@id` or `$id`.
-  const bare = found.filter((text) => text === '?')
-  const numbered = new Set(found.filter((text) => /^\?\d/.test(text)))
-  const names = found.filter((text) => /^[:@$]./.test(text))
-
-  // Each bare `?` needs a parameter, and so does each distinct number. Both may refer to the same parameter, as in
-  // `SELECT ?, ?1`, so only the greater count is certain.
-  return { positional: Math.max(bare.length, numbered.size), names }
-}
 
 // The words with which a statement can begin.
 const queries = new Set(['SELECT', 'WITH', 'VALUES'])

@@ -4,11 +4,14 @@ import { checkSynchronous, checkValue, standaloneRules, StorageFailure } from '.
 import type { CommandContext, DigestSource, Storage, StorageFiles, StorageProgress } from '../machine/index.ts'
 import type { DatabaseStorage, ExtraSums, ExtraSumsKeeper, RulesInForce, StorageOptions } from '../machine/index.ts'
 import type { RecordingStorage, WriteRecorder, Writes } from '../machine/index.ts'
-import { emptyBookmark, readBookmark, readRecords, replaceRecords, writeBookmark, writeRecords } from './bookmark.ts'
+import { emptyBookmark, readBookmark, writeBookmark } from './bookmark.ts'
+import { readRecords, replaceRecords, writeRecords } from './records.ts'
 import type { Bookmark } from './bookmark.ts'
 import { compactedSnapshot } from './compacted-copy.ts'
 import { Connection } from './connection.ts'
-import { databaseOn, type Database, type ReadonlyDatabase, type Runner } from './database.ts'
+import type { Database, ReadonlyDatabase } from './database.ts'
+import { pendingByVersion, type Definition } from './definitions.ts'
+import { databaseOn, type Runner } from './prepare.ts'
 import { refusalAmongDialects } from './dialect.ts'
 import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
@@ -16,19 +19,8 @@ import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { fingerprintOf, hasFingerprint, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
-import { columnsOf, pendingColumns, pendingColumnsOf, type Column, type PendingColumns } from './pending-columns.ts'
+import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
-
-/** One version of the user's machine. Its number is the number of migrations that its schema has had. */
-export interface Definition {
-  readonly version: number
-  /**
-   * Set if `apply` was written for a later version than `version`. That happens during a rolling deployment with the
-   * option `rollout`, where the new code runs on the old schema until the cluster migrates.
-   */
-  readonly writtenFor?: number
-  readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
-}
 
 /**
  * One member's storage for a `sqlite` machine. It applies commands and migrations, and saves, copies and checksums the
@@ -452,7 +444,8 @@ export class SqliteStorage<Command, Result, Effect>
 
   snapshot(): SnapshotSource {
     // A database in a file was saved just before this call. One in memory is committed here, without a log index.
-    if (this.files === undefined) this.save(0, new Map())
+    const noIndex = 0
+    if (this.files === undefined) this.save(noIndex, new Map())
 
     assert(!this.medium.db.isTransaction, 'a snapshot contains all applied commands')
     return orFail(() => this.medium.snapshot())
@@ -515,24 +508,6 @@ function openFile(directory: string, log: Logger | undefined): FileMedium {
     const remedy = code === 'corrupt' ? '. Repair this member with `repairFromPeers`, or restore a backup' : ''
     throw new StorageFailure(`state.sqlite in ${directory}: ${message}${remedy}`, { code, cause: error })
   }
-}
-
-/** For each version that runs a later version's code, returns the columns that it still lacks. */
-function pendingByVersion(
-  migrations: readonly string[],
-  definitions: readonly Definition[],
-): Map<number, PendingColumns> {
-  const columnsAt = (version: number): Column[] => {
-    const { db } = previewOf(migrations.slice(0, version), version)
-    const columns = columnsOf(db)
-    db.close()
-    return columns
-  }
-
-  const pending = new Map<number, PendingColumns>()
-  for (const { version, writtenFor } of definitions)
-    if (writtenFor !== undefined) pending.set(version, pendingColumns(columnsAt(version), columnsAt(writtenFor)))
-  return pending
 }
 
 function realInputs(): Inputs {

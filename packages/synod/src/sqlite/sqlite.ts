@@ -6,7 +6,8 @@ import type { Database, ReadonlyDatabase } from './database.ts'
 import { libraryName } from './dialect.ts'
 import { fingerprintOf } from './migrations.ts'
 import { nodeSqlite } from './node-sqlite.ts'
-import { SqliteStorage, type Definition } from './sqlite-storage.ts'
+import type { Definition } from './definitions.ts'
+import { SqliteStorage } from './sqlite-storage.ts'
 
 /** The argument of `sqlite`. */
 export interface SqliteOptions<Command, Result, Effect = never, OldResult = never, OldEffect = never> {

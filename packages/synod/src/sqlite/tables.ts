@@ -14,6 +14,19 @@ export interface Table {
   readonly hasRowid: boolean
 }
 
+/** Selects the names of the columns with REAL affinity. It omits virtual tables, whose `rootpage` is 0. */
+export const floatColumnsQuery = `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
+  WHERE owner.type = 'table' AND owner.rootpage > 0
+    AND (field.type LIKE '%REAL%' OR field.type LIKE '%FLOA%' OR field.type LIKE '%DOUB%')`
+
+export const shadowTablesQuery = `SELECT name FROM pragma_table_list WHERE type = 'shadow'`
+
+/** Selects the names of the tables in which deleting a row changes another table, through a foreign key. */
+export const cascadingTablesQuery = `SELECT key."table" AS name
+  FROM sqlite_master AS child, pragma_foreign_key_list(child.name) AS key
+  WHERE child.type = 'table' AND lower(key."table") <> lower(child.name)
+    AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT')`
+
 /** Lists the user's tables. */
 export function tablesOf(db: DatabaseSync): Table[] {
   // The column `wr` is 1 for a table WITHOUT ROWID.

@@ -18,18 +18,18 @@ function storeWith(migration: string, level = 2): Store {
   return store
 }
 
-// Each case has a kind of virtual table, its columns with the rowid first, and values for the other columns.
+// `columns` begins with the rowid, and `fields` has values for the other columns.
 test.each([
-  ['fts3 (v)', 'docid, v', `'a'`],
-  ['fts4 (v)', 'docid, v', `'a'`],
-  ['fts5 (v)', 'rowid, v', `'a'`],
-  ['fts5 (v, columnsize = 0)', 'rowid, v', `'a'`],
-  [`fts5 (v, content = '')`, 'rowid, v', `'a'`],
-  [`fts5 (v, content = 't')`, 'rowid, v', `'a'`],
-  ['rtree (id, low, high)', 'id, low, high', '1, 2'],
-  ['rtree_i32 (id, low, high)', 'id, low, high', '1, 2'],
-  ['geopoly (v)', 'rowid, _shape', `'[[0,0],[1,0],[1,1],[0,0]]'`],
-])('%s rejects the largest rowid, and keeps counting', (module, columns, fields) => {
+  { module: 'fts3 (v)', columns: 'docid, v', fields: `'a'` },
+  { module: 'fts4 (v)', columns: 'docid, v', fields: `'a'` },
+  { module: 'fts5 (v)', columns: 'rowid, v', fields: `'a'` },
+  { module: 'fts5 (v, columnsize = 0)', columns: 'rowid, v', fields: `'a'` },
+  { module: `fts5 (v, content = '')`, columns: 'rowid, v', fields: `'a'` },
+  { module: `fts5 (v, content = 't')`, columns: 'rowid, v', fields: `'a'` },
+  { module: 'rtree (id, low, high)', columns: 'id, low, high', fields: '1, 2' },
+  { module: 'rtree_i32 (id, low, high)', columns: 'id, low, high', fields: '1, 2' },
+  { module: 'geopoly (v)', columns: 'rowid, _shape', fields: `'[[0,0],[1,0],[1,1],[0,0]]'` },
+])('$module rejects the largest rowid, and keeps counting', ({ module, columns, fields }) => {
   const store = storeWith(`CREATE VIRTUAL TABLE "My Index" USING ${module}`)
   const insert = (rowid: unknown): unknown =>
     perform(store, (db) => db.prepare(`INSERT INTO "my index" (${columns}) VALUES (${String(rowid)}, ${fields})`).run())

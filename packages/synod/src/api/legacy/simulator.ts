@@ -26,5 +26,5 @@ export { /** @deprecated Internal, with no public replacement. */ type Simulated
 export { /** @deprecated Use `AdministrationContext`. */ type AdministrationContext as AroundErrands } from '../../simulator/subject.ts'
 export { /** @deprecated Use `SubjectRun`. */ type SubjectRun as Play } from '../../simulator/subject-run.ts'
 export { /** @deprecated Use `RunContext`. */ type RunContext as Stage } from '../../simulator/subject.ts'
-export { /** @deprecated Internal. Derive the type from `VirtualDisk`. */ type DiskWorld } from '../../simulator/virtual/virtual-disk.ts'
+export { /** @deprecated Internal. Derive the type from `VirtualDisk`. */ type DiskWorld } from '../../simulator/virtual/disk-conditions.ts'
 export { /** @deprecated Internal. Derive the type from `World`. */ type SentFrame } from '../../simulator/world.ts'

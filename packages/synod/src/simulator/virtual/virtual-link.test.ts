@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../core/index.ts'
 import { Draws } from '../plan/draws.ts'
 import type { FaultName } from '../plan/faults.ts'
-import { VirtualLink, type Deviation, type LinkImpairment } from './virtual-link.ts'
+import type { LinkImpairment } from './link-impairment.ts'
+import { VirtualLink, type Deviation } from './virtual-link.ts'
 
 // Checks what one direction of the simulated network does to frames (encoded messages), with and without faults.
 

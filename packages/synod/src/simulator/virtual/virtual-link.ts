@@ -1,22 +1,7 @@
 import { choose, random, type Channel, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import { draw, type Draws, type Duration } from '../plan/draws.ts'
 import type { FaultName } from '../plan/faults.ts'
-
-/** A temporary fault on a link. If several overlap, the worst of each kind applies, and the newest `latency`. */
-export interface LinkImpairment {
-  /** No frame arrives. */
-  readonly cut?: boolean
-  /** The fraction of frames that is lost, from 0 to 1. */
-  readonly loss?: number
-  /** The fraction of frames that arrives twice. */
-  readonly duplication?: number
-  /** The fraction of frames that arrives with a flipped bit. */
-  readonly corruption?: number
-  /** Each frame takes its own time, and may overtake others. */
-  readonly reordering?: boolean
-  /** How long a frame takes, instead of the usual time. */
-  readonly latency?: Duration
-}
+import { combine, healthy, type LinkImpairment } from './link-impairment.ts'
 
 /**
  * The loss, duplication or corruption of one particular message. To simplify a failing run, the simulator replaces
@@ -37,8 +22,6 @@ export interface LinkEnd {
   /** A fault has hit a frame. `fate` is given if the frame was lost, duplicated or corrupted. */
   faultOccurred(fault: FaultName, fate?: Deviation['fate']): void
 }
-
-const healthy: LinkImpairment = {}
 
 /**
  * One direction of the simulated network between two machines. It decides when each frame (an encoded message) arrives,
@@ -180,25 +163,6 @@ export class VirtualLink {
   lift(impairment: LinkImpairment): void {
     this.restore(impairment)
   }
-}
-
-/** Returns the worst of each kind of fault. Of several latencies, the one that was added last applies. */
-function combine(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
-  if (impairments.size === 0) return healthy
-
-  let worst: LinkImpairment = healthy
-  for (const impairment of impairments) {
-    const latency = impairment.latency ?? worst.latency
-    worst = {
-      cut: impairment.cut === true || worst.cut === true,
-      reordering: impairment.reordering === true || worst.reordering === true,
-      loss: Math.max(impairment.loss ?? 0, worst.loss ?? 0),
-      duplication: Math.max(impairment.duplication ?? 0, worst.duplication ?? 0),
-      corruption: Math.max(impairment.corruption ?? 0, worst.corruption ?? 0),
-      ...(latency === undefined ? {} : { latency }),
-    }
-  }
-  return worst
 }
 
 /** Returns a copy of the frame with one bit flipped. */

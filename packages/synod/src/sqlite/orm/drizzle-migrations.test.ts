@@ -85,7 +85,8 @@ test('a member installs the snapshot of an earlier release that ran the migratio
 test('any other edit of a literal is still refused', () => {
   const directory = folder()
   const store = openCheckout(directory, withLf)
-  mailsIn(store)
+  // A new store runs its migration only with its first command.
+  run(store, 'SELECT body FROM mails')
   save(store, 1)
   store.close()
 

@@ -1,20 +1,16 @@
-import { execFileSync } from 'node:child_process'
-import { symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { eq, relations, sql, TransactionRollbackError } from 'drizzle-orm'
 import { blob, customType, integer, numeric, sqliteTable, text } from 'drizzle-orm/sqlite-core'
 import { expect, expectTypeOf, test } from 'vitest'
-import { apply, context, folder, open, perform, run } from '../../../test/fixtures/sqlite-store.ts'
-import { sumOf, tentatively, type Store } from '../../../test/fixtures/sqlite-store.ts'
+import { apply, open, perform, run } from '../../../test/fixtures/sqlite-store.ts'
+import { sumOf, type Store } from '../../../test/fixtures/sqlite-store.ts'
 import { withInputs } from '../../replicate/ambient/command-scope.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { sqlite } from '../index.ts'
-import { readMigrations } from './drizzle-migrations.ts'
 import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
-// Goal: Drizzle works inside commands and queries as it does on better-sqlite3, and the migrations of drizzle-kit run
-// unchanged. A `Store` is one member's database. `perform` and `run` apply a function or SQL to it as a command, and
-// `store.state` is the read-only handle that queries get.
+// Goal: Drizzle works inside commands and queries as it does on better-sqlite3. A `Store` is one member's database.
+// `perform` and `run` apply a function or SQL to it as a command, and `store.state` is the read-only handle that
+// queries get.
 
 const tenants = sqliteTable('tenants', { id: integer().primaryKey() })
 const jobs = sqliteTable('jobs', {
@@ -83,6 +79,11 @@ test('joins and relational queries keep columns with the same name apart', () =>
   const nested = orm.query.tenants.findFirst({ with: { jobs: { columns: { id: true } } } }).sync()
   expect(nested).toEqual({ id: 7, jobs: [{ id: 'j' }] })
   expectTypeOf(nested).toEqualTypeOf<{ id: number; jobs: { id: string }[] } | undefined>()
+})
+
+test('the type of a read-only handle offers no writes', () => {
+  const orm = drizzle(openStore().state, config)
+
   expectTypeOf(orm).not.toHaveProperty('insert')
 })
 
@@ -106,8 +107,12 @@ test('a nested transaction undoes only its own changes, also in the checksum', (
   command(store, (orm) =>
     orm.transaction((outer) => {
       outer.insert(tenants).values({ id: 1 }).run()
-      const undone = (): unknown => outer.transaction((inner) => [inner.delete(tenants).run(), inner.rollback()])
-      expect(undone).toThrow(TransactionRollbackError)
+      const deleteAndRollBack = (): void =>
+        outer.transaction((inner) => {
+          inner.delete(tenants).run()
+          inner.rollback()
+        })
+      expect(deleteAndRollBack).toThrow(TransactionRollbackError)
     }),
   )
 
@@ -138,55 +143,4 @@ test('defaults that are computed in JavaScript are the same on all members', () 
   )
 
   expect(one).toEqual(other)
-})
-
-test('the error for a folder without migrations names it', () => {
-  const empty = folder()
-
-  expect(() => readMigrations(empty)).toThrow(`${empty} has no meta/_journal.json`)
-})
-
-/** A Drizzle schema of three related tables. `constraint` is added to a column of two of them. */
-const source = (constraint: string): string => `
-  import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
-  const columns = () => ({ id: integer().primaryKey({ autoIncrement: true }), name: text().unique()${constraint} })
-  const cascade = { onDelete: 'cascade' }
-  export const a = sqliteTable('a', { ...columns(), up: text().references(() => a.name, cascade) })
-  export const b = sqliteTable('b', { ...columns(), up: text().references(() => a.name, cascade) })
-  export const c = sqliteTable('c', { up: integer().references(() => b.id, cascade) })`
-
-test('the migrations of drizzle-kit run as generated, and rebuild several tables without losing rows', () => {
-  const cwd = folder()
-  const modules = join(import.meta.dirname, '../../../../../node_modules')
-  symlinkSync(modules, join(cwd, 'node_modules'))
-
-  const generate = (constraint: string, ...flags: string[]): string[] => {
-    writeFileSync(join(cwd, 'schema.ts'), source(constraint))
-    const kit = join(modules, 'drizzle-kit/bin.cjs')
-    execFileSync(process.execPath, [kit, 'generate', '--dialect=sqlite', '--schema=schema.ts', ...flags], { cwd })
-    return readMigrations(join(cwd, 'drizzle'))
-  }
-
-  // `previous` is the deployed machine, with only the first migration. The second migration adds NOT NULL, for which
-  // drizzle-kit rebuilds two tables.
-  const previous = sqlite({ migrations: generate(''), apply })
-  expect(generate('.notNull()')[1]?.match(/DROP TABLE/g)).toHaveLength(2)
-
-  // The third is written by hand: with a byte order mark, CRLF, and no semicolon before its breakpoint.
-  generate('.notNull()', '--custom', '--name=fill')
-  const custom =
-    '\uFEFFINSERT INTO c SELECT id FROM b -- one\r\n--> statement-breakpoint\r\nINSERT INTO c SELECT id FROM b'
-  writeFileSync(join(cwd, 'drizzle/0002_fill.sql'), custom)
-
-  const store = open(folder(), sqlite({ previous, migrations: readMigrations(join(cwd, 'drizzle')), apply }))
-
-  // The store is still at version 1. Give each table one row, and then run the second and third migrations.
-  for (const row of [`a VALUES (1, 'x', 'x')`, `b VALUES (1, 'y', 'x')`, 'c VALUES (1)'])
-    run(store, `INSERT INTO ${row}`)
-
-  tentatively(store, () => store.migrate(3, context))
-
-  // This is the product of the tables' sizes: a and b have kept their rows, and c has gained two.
-  expect(run(store, 'SELECT count(*) AS n FROM a, b, c')).toEqual([{ n: 3 }])
-  expect(() => run(store, 'UPDATE b SET name = NULL')).toThrow('NOT NULL')
 })

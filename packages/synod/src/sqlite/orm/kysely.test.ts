@@ -18,19 +18,19 @@ const builder = kysely<Tables>()
 test('statements run synchronously, and return the results that their types promise', () => {
   const store = open()
 
-  const results = perform(store, (db) => [
-    ...execute(db, builder.insertInto('t').values([{ v: 'a' }, { v: 'b' }])),
-    ...execute(db, builder.insertInto('t').values({ v: 'c' }).returning('id')),
-    ...execute(db, builder.updateTable('t').set({ v: 'd' }).where('id', '=', 1)),
-    ...execute(db, builder.deleteFrom('t').where('id', '>', 1).compile()),
-  ])
+  const results = perform(store, (db) => ({
+    inserted: execute(db, builder.insertInto('t').values([{ v: 'a' }, { v: 'b' }])),
+    returned: execute(db, builder.insertInto('t').values({ v: 'c' }).returning('id')),
+    updated: execute(db, builder.updateTable('t').set({ v: 'd' }).where('id', '=', 1)),
+    deleted: execute(db, builder.deleteFrom('t').where('id', '>', 1).compile()),
+  }))
 
-  expect(results).toEqual([
-    { insertId: 2n, numInsertedOrUpdatedRows: 2n },
-    { id: 3 },
-    { numUpdatedRows: 1n },
-    { numDeletedRows: 2n },
-  ])
+  expect(results).toEqual({
+    inserted: [{ insertId: 2n, numInsertedOrUpdatedRows: 2n }],
+    returned: [{ id: 3 }],
+    updated: [{ numUpdatedRows: 1n }],
+    deleted: [{ numDeletedRows: 2n }],
+  })
 
   const rows = execute(store.state, builder.selectFrom('t').select(['id', 'v']))
   expectTypeOf(rows).toEqualTypeOf<{ id: number; v: string }[]>()
@@ -42,14 +42,21 @@ test('with a member, Kysely reads and introspects, but does not write', async ()
   run(store, `INSERT INTO t (v) VALUES ('a')`)
   save(store, 1)
 
+  // A real member fits the parameter of `kysely`. This stand-in has only its `read` method.
   expectTypeOf<Replicated<ReadonlyDatabase, never, unknown>>().toExtend<Parameters<typeof kysely>[0]>()
   const reader = kysely<Tables>({ read: async (query) => query(store.state) })
 
   const tables = await reader.introspection.getTables()
-  expect(tables.map(({ name, columns }) => `${name} ${columns.length}`)).toEqual(['loose 1', 't 3'])
+  expect(tables.map(({ name, columns }) => ({ name, columns: columns.length }))).toEqual([
+    { name: 'loose', columns: 1 },
+    { name: 't', columns: 3 },
+  ])
   expect(await reader.selectFrom('t').select('v').execute()).toEqual([{ v: 'a' }])
 
   await expect(reader.deleteFrom('t').execute()).rejects.toThrow('a read cannot write')
   await expect(reader.transaction().execute(async () => 1)).rejects.toThrow('one command or query')
+})
+
+test('without a member, the error points to `execute`', async () => {
   await expect(builder.selectFrom('t').select('v').execute()).rejects.toThrow('execute(db, query)')
 })

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest'
+import { machine, migrations, numbersOf, range, rowsOf } from '../../../test/fixtures/sqlite/numbers-cluster.ts'
+import { Rejected, Unknown } from '../../core/index.ts'
+import { simulateReplicas } from '../../testing/replicas/simulate-replicas.ts'
+import { sqlite } from '../index.ts'
+
+// Goal: SQLite machines work in `simulateReplicas`. `machine` inserts each command, a number, into the table
+// `t (n, luck)`, where `luck` defaults to a random number. `numbersOf` reads the column `n`, and `rowsOf` whole rows.
+
+test('a simulated cluster migrates under faults, and the same seed gives the same rows', async () => {
+  const next = sqlite({
+    previous: machine,
+    migrations: [...migrations, 'ALTER TABLE t ADD COLUMN at; UPDATE t SET at = CURRENT_TIMESTAMP'],
+    apply: (db, n: number) => db.prepare(`INSERT INTO t (n, at) VALUES (?, datetime('now'))`).run(n).changes,
+  })
+
+  const results: unknown[] = []
+  for (const seed of [1, 1]) {
+    await simulateReplicas({ machine: next, upgradeFrom: machine, seed }, async (replicas) => {
+      const acknowledged: number[] = []
+      for (const n of range(0, 40)) {
+        if (n === 20) await replicas.upgrade()
+        try {
+          await replicas.replica().propose(n)
+          acknowledged.push(n)
+        } catch (error) {
+          const isFault = error instanceof Unknown || (error instanceof Rejected && error.detail.code !== 'thrown')
+          if (!isFault) throw error
+        }
+      }
+
+      await replicas.heal()
+      const numbers = await numbersOf(replicas.replica())
+      expect(numbers).toEqual(expect.arrayContaining(acknowledged))
+      expect(new Set(numbers).size).toBe(numbers.length)
+      results.push(await rowsOf(replicas.replica()))
+    })
+  }
+
+  const [firstRun, secondRun] = results
+  // The simulated clock starts in 2030.
+  expect(firstRun).toContainEqual({
+    n: expect.any(Number),
+    luck: expect.any(Number),
+    at: expect.stringMatching(/^2030/),
+  })
+  expect(secondRun).toEqual(firstRun)
+})

@@ -1,0 +1,57 @@
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, test } from 'vitest'
+import { contentsOf, replay, speculate, type Work } from '../../test/fixtures/sqlite-runs.ts'
+import { folder, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
+import { openStore, rankedQuery } from '../../test/fixtures/sqlite/tricky-schema.ts'
+import { present } from '../core/index.ts'
+import { Connection } from './connection.ts'
+
+// With `execution: 'leader'`, the leader runs commands in a _speculation_: it records their statements, and then undoes
+// them. Every member later replays each recorded _run_, and `replay` fails unless that gives the same rows.
+//
+// Goal: a speculation copes with the loss of SQLite's transaction, and leaves none open. `run` applies SQL as an
+// ordinary command, `save` commits to the file, and `contentsOf` returns all rows.
+
+test.each<[string, (store: Store) => void]>([
+  ['no transaction', () => undefined],
+  ['a transaction with a command', (store) => run(store, `INSERT INTO t (v) VALUES ('unsaved')`)],
+  ['a transaction with only a rejection', (store) => expect(() => run(store, 'SELECT x')).toThrow('no such column')],
+])('a speculation survives the loss of the whole transaction, if it began in %s', (_, prepare) => {
+  const directory = folder()
+  const leader = openStore(directory)
+  save(leader, 1)
+  prepare(leader)
+  const insert: Work = (db) => db.prepare('INSERT INTO t (v) VALUES (random())').run()
+  const loseTransaction: Work = (db) => db.prepare(rankedQuery).all()
+  const walBytes = (): number => statSync(join(directory, 'state.sqlite-wal')).size
+  const walBytesBefore = walBytes()
+
+  const firstStamp = 1 // A command's stamp determines its time and its random numbers.
+  const runs = speculate(leader, /* inFlight */ [], firstStamp, [insert, loseTransaction, insert])
+  const [, failedRun, lastRun] = runs
+
+  expect(failedRun?.outcome).toContain('rebuild the index')
+  // Nothing was committed to the file: its write-ahead log has not grown.
+  expect(walBytes()).toBe(walBytesBefore)
+
+  for (const recorded of runs) replay(leader, recorded)
+  save(leader, 2)
+  leader.close()
+  // The file has the rows that the last command saw in the speculation.
+  expect(contentsOf(openStore(directory))).toEqual(present(lastRun, 'it has run').seen)
+})
+
+test('a speculation leaves no transaction open that would delay the maintenance of the file', () => {
+  using db = new DatabaseSync(':memory:')
+  const connection = new Connection(db)
+
+  connection.speculate(() => {
+    // An empty command that succeeds.
+    connection.begin()
+    connection.keep()
+  })
+
+  expect(db.isTransaction).toBe(false)
+})
