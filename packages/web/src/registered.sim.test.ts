@@ -13,7 +13,9 @@ test('the generic lens shows the states and decisions of a run, and does not cha
   const seed = 1
   const plan = drawPlan(paxosSubject, seed, { duration: 2000 })
 
-  const record = genericRecord('paxos')(plan)
+  // A record is a simulated run, as the playground stores it for display.
+  const startRecord = genericRecord('paxos')
+  const record = startRecord(plan)
   await record.finish()
 
   expect(record.lens.title).toBe('paxos')

@@ -7,6 +7,10 @@ import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 // its rules is needed. Method: model-check the specifications in this folder, and again with one rule left out (a
 // `mistake`), which must violate an invariant.
 
+/**
+ * Searches the model. Returns whether the search was `complete`, the invariants that were `violated`, and the coverage
+ * goals that were `reached`.
+ */
 function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): object {
   const { complete, findings } = search(new ModelSpace(model))
   const violated = findings.filter(({ kind }) => kind === 'always').map(({ property }) => property)
@@ -17,6 +21,8 @@ function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): objec
 const safe = { complete: true, violated: [], reached: ['repaired'] }
 
 describe('Raft', () => {
+  // With `damagesLeader`, the first leader is the one that loses records. `hasRemoved` adds a member that was removed,
+  // but never learns that.
   const small = { elections: 1, entries: 1 }
   const searches: RaftBounds[] = [
     { voters: 2, elections: 2, entries: 2 },

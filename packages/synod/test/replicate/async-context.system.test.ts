@@ -19,6 +19,7 @@ test('a command never runs in the async context of another request', async () =>
     machine: { ...counter, apply },
     electionTimeout: 1000,
   })
+  /** Proposes a command in the context of this user, and returns the user that the caller sees afterwards. */
   const callAs = async (user: string): Promise<string | undefined> =>
     request.run(user, async () => member.propose(1).then(() => request.getStore()))
 

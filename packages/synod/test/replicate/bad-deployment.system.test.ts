@@ -13,6 +13,7 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 type Options = ReplicateOptions<unknown, number, unknown, unknown>
 type Round = (price: number) => number
 
+/** For each kind of state, a machine that adds a rounded price to a total, and returns the total. */
 const kinds = {
   plain: (round) => ({ initial: () => 0, apply: (total, price) => Number(total) + round(price) }),
   collections: (round) =>
@@ -52,10 +53,13 @@ test.each(['plain', 'collections', 'sqlite'] as const)(
     await a.propose(2.5)
 
     const changed = await start('c', Math.round)
-    const read = changed.read().then(() => 'served', String)
+    const readOutcome = changed.read().then(
+      () => 'served',
+      (error: unknown) => String(error),
+    )
 
     expect(await eventTypesOf(changed)).not.toContain('ready')
-    expect(await read).toContain('Rejected')
+    expect(await readOutcome).toContain('Rejected')
     expect((await changed.closed)?.message).toContain('start it with the previous code')
 
     // The previous code arrives at 1 + 2, like the others.
@@ -97,15 +101,17 @@ test('a divergence names the runtimes if they differ', async () => {
   const setNode = (value: string): unknown => Object.defineProperty(process.versions, 'node', { value })
   onTestFinished(() => void setNode(node))
 
-  const members = ['a', 'b', 'c'].map((name) => cluster.options(name, 'abc'))
-  const [first] = await Promise.all(members.slice(0, 2).map(async (options) => cluster.start(options)))
+  const [a] = await Promise.all([
+    cluster.start(cluster.options('a', 'abc')),
+    cluster.start(cluster.options('b', 'abc')),
+  ])
 
   // Member c claims another runtime, and rounds the price, which the default machine of a and b does not.
   setNode('99.0.0')
-  const other = await cluster.start({ ...members[2], machine: kinds.plain(Math.round) } as Options)
-  await first?.propose(2.5)
+  const c = await cluster.start({ ...cluster.options('c', 'abc'), machine: kinds.plain(Math.round) })
+  await a.propose(2.5)
 
-  expect((await other.closed)?.message).toContain(`runs on Node.js 99.0.0, but a runs on Node.js ${node}`)
+  expect((await c.closed)?.message).toContain(`runs on Node.js 99.0.0, but a runs on Node.js ${node}`)
 })
 
 test('a member that is outvoted names those with other code', async () => {

@@ -15,7 +15,6 @@ import { sqlite, type SqliteMachine } from '../../src/api/sqlite.ts'
 import type { ClientApi } from '../../src/machine/index.ts'
 import type { Commands } from '../../src/replicate/calls/calls.ts'
 import type { Database, ReadonlyDatabase } from '../../src/sqlite/index.ts'
-import { standaloneMachine } from '../fixtures/replicate/standalone-machine.ts'
 
 // Goal: TypeScript infers the types of a machine's commands and queries from its definition, and refuses wrong calls.
 // Method: the compiler checks these tests. The functions that start members are never called.
@@ -94,6 +93,7 @@ test('collections infer inputs and results, including the results of the previou
 
   expectTypeOf(async () => {
     const { commands, queries } = await replicate({ ...options, machine })
+    // `visit` may still run in the previous version, so its result has either version's type.
     return Promise.all([commands.visit('/'), commands.echo(''), queries.pages()])
   }).returns.resolves.toEqualTypeOf<[number | boolean, string, string[]]>()
 })
@@ -134,37 +134,4 @@ test('a test can build the context for a function that declares `ApplyContext`',
 
   expect(apply(undefined, null, { now: 1, random: () => 0, effect: () => undefined })).toBe(1)
   expectTypeOf(sqlite({ migrations: [''], apply })).toEqualTypeOf<SqliteMachine<null, number, string>>()
-})
-
-test('`execution` changes no types of calls', () => {
-  const inDatabase = sqlite({ migrations: [''], execution: 'leader', commands: { add: (_, n: number) => [n] } })
-  const inTables = collections({ rows: table() }, { execution: 'leader', commands: { add: (_, n: number) => [n] } })
-
-  expectTypeOf<ClientApi<typeof inDatabase>['commands']['add']['result']>().toEqualTypeOf<number[]>()
-  expectTypeOf<ClientApi<typeof inTables>['commands']['add']['input']>().toEqualTypeOf<number>()
-})
-
-test('a mistake in `execution` is a type error, and throws a TypeError that explains it', () => {
-  const schema = { rows: table() }
-  const commands = { add: () => 0 }
-  const apply = (): number => 0
-  const throws = (define: () => unknown, message: string): void => {
-    expect(define).toThrow(TypeError)
-    expect(define).toThrow(message)
-  }
-
-  // @ts-expect-error -- a misspelled value
-  throws(() => collections(schema, { commands, execution: 'Leader' }), `expected 'leader' or 'all', not "Leader"`)
-  // @ts-expect-error -- a value of the wrong type
-  throws(() => sqlite({ migrations: [''], commands, execution: true }), `expected 'leader' or 'all', not true`)
-  // @ts-expect-error -- an immutable state has no writes
-  throws(() => versioned({ initial: apply, commands, execution: 'leader' }), 'needs `collections` or `sqlite`')
-  // @ts-expect-error -- it needs declared commands
-  throws(() => sqlite({ migrations: [''], apply, execution: 'leader' }), '`execution` requires `commands`')
-  // @ts-expect-error -- it needs declared commands
-  throws(() => collections(schema, apply, { execution: 'leader' }), '`execution` requires `commands`')
-
-  const onLeader = collections(schema, { commands, execution: 'leader' })
-  const byzantine = { directory: undefined, isByzantine: true, checksum: () => 0 }
-  throws(() => standaloneMachine(onLeader, { options: byzantine }), 'does not work with the pbft engine')
 })

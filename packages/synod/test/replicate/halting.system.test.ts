@@ -41,7 +41,7 @@ test('a member that halts in the middle of an entry does not save the commands t
   // Without its database, the member must replay them, and the stricter code throws at the eighth.
   rmSync(join(options.data, 'state.sqlite'))
 
-  // Rejects with the reason for the halt, whether that comes during the start or after it.
+  // This function rejects with the reason for the halt, whether that comes during the start or after it.
   const runStricter = async (): Promise<never> => {
     const stricter = await cluster.start({ ...options, machine: machineWithLimit(7, { delay: 20 }) })
     throw new Error((await stricter.closed)?.message)

@@ -6,7 +6,7 @@ import { runLedgerCampaign, type Plan } from '../fixtures/replicate/ledger-campa
 // Goal: with `execution: 'leader'`, commands are linearizable and take effect once, and nothing uncommitted is seen.
 // Method: callers on all members append to a ledger during faults, leader changes and deployments. Every response, read,
 // event and effect is then compared with the final ledger. For a longer search, set LEDGER_SEEDS to the number of seeds
-// for each setting.
+// for each setting. Two scripted scenarios follow this campaign.
 
 const seedsPerSetting = Number(process.env['LEDGER_SEEDS'] ?? 1)
 
@@ -20,6 +20,7 @@ const settings: readonly Omit<Plan, 'seed'>[] = [
   { engine: 'multi-paxos', kind: 'sqlite', changes: 'option' },
 ]
 
+/** Each run has a seed of its own, counting from 1. */
 const plans = settings.flatMap((setting, index) =>
   Array.from({ length: seedsPerSetting }, (_, round) => ({ ...setting, seed: 1 + index + round * settings.length })),
 )
@@ -71,10 +72,10 @@ test('a leader that cannot commit shows no write, result or rejection', async ()
 
   await simulateReplicas({ machine, seeds: 1, disturbances: false }, async (replicas) => {
     await replicas.replica().commands.book(1)
-    const name = replicas.members.find((member) => replicas.replica(member).leads)
-    const leader = replicas.replica(name)
+    const leaderName = replicas.members.find((member) => replicas.replica(member).leads)
+    const leader = replicas.replica(leaderName)
     await leader.commands.book(2)
-    for (const member of replicas.members) if (member !== name) replicas.crash(member)
+    for (const member of replicas.members) if (member !== leaderName) replicas.crash(member)
 
     // The leader runs both: the first books the seat, and the second finds it taken. Neither result may be seen.
     const calls = [leader.commands.book(3), leader.commands.book(3)]

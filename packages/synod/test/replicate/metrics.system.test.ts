@@ -54,7 +54,8 @@ test('the metrics count each call once, and follow the state and the peers', asy
       timer_delay_seconds: 0,
       idempotency_keys: 1,
     })
-    // The simulation begins on 1 January 2030. A precision of -2 allows a difference of 50 seconds.
+    // The members have compared their states since the simulation began, on 1 January 2030. A precision of -2 allows a
+    // difference of 50 seconds.
     expect(samples['last_comparison_timestamp_seconds']).toBeCloseTo(Date.UTC(2030) / 1000, -2)
     expect(Object.values(samples).every(Number.isFinite)).toBe(true)
   })

@@ -1,33 +1,27 @@
-import { desc, eq, gt, relations, sql } from 'drizzle-orm'
-import { alias, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core'
+import { desc } from 'drizzle-orm'
 import { expect, test } from 'vitest'
 import { drizzle } from '../../src/api/drizzle.ts'
 import { Rejected, Unknown } from '../../src/api/index.ts'
 import { sqlite } from '../../src/api/sqlite.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
-import { context, open } from '../fixtures/sqlite-store.ts'
+import { jobs, migrations, oldJobs } from '../fixtures/replicate/jobs-schema.ts'
 
-// An application deploys version 2 of its machine, which adds the column `priority`. The cluster stays on version 1
-// until all members have the new code, and then runs the migration. That moment is the _switch_. Until then, the new
-// code must act as version 1 does. Its `rollout` option says which calls can be served in that way, and the others must
-// wait.
+// An application deploys version 2 of its machine, which adds the column `priority` with the default 3. The cluster
+// stays on version 1 until all members have the new code, and then runs the migration. That moment is the _switch_.
+// Until then, the new code must act as version 1 does. Its `rollout` option says which calls can be served in that way,
+// and the others must wait.
 //
 // Goal: the cluster serves throughout, although the new code has only the new schema and commands, and no call loses
 // its new field. Method: a simulated cluster starts with `deployed`. `replicas.deploy(member)` restarts one member with
 // the new `machine`, and `replicas.upgrade()` deploys it to all.
 
-const migrations = [
-  'CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT NOT NULL, parent INTEGER)',
-  'ALTER TABLE jobs ADD priority INTEGER DEFAULT 3 NOT NULL',
-]
-const columns = () => ({ id: integer().primaryKey(), title: text().notNull(), parent: integer() })
-const oldJobs = sqliteTable('jobs', columns())
-const jobs = sqliteTable('jobs', { ...columns(), priority: integer().notNull().default(3) })
-
+/** Version 1 of the machine. */
 const deployed = sqlite({
   migrations: migrations.slice(0, 1),
   commands: { add: (db, job: { title: string }) => drizzle(db).insert(oldJobs).values(job).returning().get() },
 })
+
+/** Version 2 of the machine. */
 const machine = sqlite({
   migrations,
   commands: {
@@ -119,62 +113,4 @@ test('a rollout under faults keeps every acknowledged field', async () => {
   })
 
   expect(addedWithNewField).toBeGreaterThan(0)
-})
-
-test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
-  const up = relations(jobs, ({ one }) => ({ up: one(jobs, { fields: [jobs.parent], references: [jobs.id] }) }))
-  const probingMachine = sqlite({
-    migrations,
-    rollout: { from: 1, to: 2, commands: {} },
-    commands: {
-      work(db) {
-        const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
-
-        // An upsert, an insert from a select, and an update all try to write the new column. The upsert runs twice, and
-        // leaves job 1 with the title "b". The insert copies it to job 2, whose parent is job 1.
-        const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
-        for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
-        const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
-        orm.insert(jobs).select(orm.select(child).from(jobs)).run()
-        orm.update(jobs).set({ priority: 5 }).run()
-
-        // Read the new column through a subquery, and whole rows through a join and through the relation `up`.
-        const other = alias(jobs, 'other')
-        const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
-        return [
-          db.version,
-          orm.select().from(inner).orderBy(inner.priority).get()?.priority,
-          orm.select().from(jobs).leftJoin(other, eq(jobs.parent, other.id)).all(),
-          orm.query.jobs.findFirst({ with: { up: true }, where: eq(jobs.id, 2) }).sync(),
-        ]
-      },
-    },
-  })
-
-  const store = probingMachine.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
-  const one = { id: 1, title: 'b', parent: null }
-  const two = { id: 2, title: 'b', parent: 1 }
-  const joined = [
-    { jobs: one, other: null },
-    { jobs: two, other: one },
-  ]
-
-  // The version is still 1, and the priority reads as its default. Whole rows have no priority.
-  const version = 1
-  const defaultPriority = 3
-  expect(store.apply(['work'], context)).toEqual([version, defaultPriority, joined, { ...two, up: one }])
-  store.close()
-})
-
-// Each row has a change to a valid `rollout`, the migration to version 2, and a part of the error.
-test.each([
-  [{ to: 1 }, '', 'review `rollout` for each new version'],
-  [{ from: 2 }, '', 'rollout.from must be'],
-  [{ commands: { ad: true } }, '', 'no command named ad'],
-  [{}, 'ALTER TABLE jobs RENAME title TO name', 'removes or renames jobs.title'],
-])('a rollout that cannot work is refused: %j %s', (given, migration, message) => {
-  const rollout = { from: 1, to: 2, commands: {}, ...given }
-  const definition = { migrations: [...deployed.migrations, migration], commands: { add: () => 0 }, rollout }
-
-  expect(() => open(undefined, sqlite(definition as never))).toThrow(message)
 })

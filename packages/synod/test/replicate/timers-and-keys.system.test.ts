@@ -54,11 +54,11 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
     // The key is remembered, so the command returns its original result.
     expect(await member.propose('first', { key: 'k' })).toEqual(result)
     // The old events are still there, and the timer still produces new ones.
-    expect([await nextEvent(start), await nextEvent()]).toEqual(['first', 'tick'])
+    expect(await nextEvent(start)).toBe('first')
+    expect(await nextEvent()).toBe('tick')
     // The saved backup was made before the position `later`. In the other folders, a tick follows that position.
-    expect(await nextEvent(later).catch(({ detail }) => detail.code)).toBe(
-      folder === 'saved' ? 'position-unknown' : 'tick',
-    )
+    const eventOrErrorCode = await nextEvent(later).catch(({ detail }) => detail.code)
+    expect(eventOrErrorCode).toBe(folder === 'saved' ? 'position-unknown' : 'tick')
     await member.close()
   }
 })

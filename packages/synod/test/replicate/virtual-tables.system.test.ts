@@ -31,6 +31,7 @@ test('a busy cluster compares virtual tables again after an earlier release has 
   file.exec('UPDATE synod_state SET migrations = trim(migrations)')
   file.close()
 
+  // Keep the cluster busy with commands, until c notices that its suffix has made it diverge.
   const c = await start('c', 's')
   let reason: unknown
   void c.closed.then((given) => (reason = given))

@@ -17,6 +17,7 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 type Counter = Machine<number, number, number> | StorageMachine<unknown, number, unknown>
 
 const inTables = collections({ adds: table<number, true>() }, ({ adds }, add: number) => adds.set(add, true))
+/** Each command inserts a row, and returns its row ID. */
 const databaseWith = (...migrations: string[]): Counter =>
   sqlite({ migrations, apply: (db, add: number) => db.prepare('INSERT INTO adds VALUES (?)').run(add).lastInsertRowid })
 const create = 'CREATE TABLE adds (n INTEGER)'
@@ -27,7 +28,11 @@ function checksumsOf(directory: string): Record<string, number> {
   return Object.fromEntries(names.map((name) => [name, crc32(readFileSync(join(directory, name)))]))
 }
 
-/** Runs a cluster for 20 commands, so that it has cut its log, saves a backup, and stops it. The next row ID is 21. */
+/** Enough commands for a member to compact its log, so that it cannot rebuild its state from the log alone. */
+const commandCount = 20
+const nextRowId = commandCount + 1
+
+/** Starts a cluster, applies `commandCount` commands, saves a backup, and stops it. `data` is member a's directory. */
 async function runAndStop(members: string, machine: Counter) {
   const cluster = await LocalCluster.create()
   const options = (node: string, given: Counter, folder = node) => ({
@@ -43,7 +48,7 @@ async function runAndStop(members: string, machine: Counter) {
     Promise.all(Array.from(members.slice(1), async (node) => start(node, machine))),
   ])
 
-  for (let i = 0; i < 20; i++) await first.propose(i)
+  for (let i = 0; i < commandCount; i++) await first.propose(i)
   const backup = join(cluster.root, 'backup')
   await first.backup(backup)
   await Promise.all([first, ...others].map(async (member) => member.close()))
@@ -69,8 +74,10 @@ test('a start with another kind of machine, or without the database, fails and c
   writeFileSync(`${file}-wal`, 'commits')
   await expect(start('a', inDatabase)).rejects.toThrow('its -wal file is there')
 
+  // With its database back, the member has all its rows.
   renameSync(away, file)
-  expect(await (await start('a', inDatabase)).propose(1)).toBe(21)
+  const restarted = await start('a', inDatabase)
+  expect(await restarted.propose(1)).toBe(nextRowId)
 })
 
 test('a cluster survives starts with another kind of machine, and without the database', async () => {
@@ -87,7 +94,7 @@ test('a cluster survives starts with another kind of machine, and without the da
   }
 
   const [a] = await Promise.all(nodes.map(async (node) => start(node, inDatabase)))
-  expect(await a?.propose(1)).toBe(21)
+  expect(await a?.propose(1)).toBe(nextRowId)
 })
 
 test('a restore refuses a machine that cannot load the backup, and a member refuses such a snapshot', async () => {
@@ -96,17 +103,19 @@ test('a restore refuses a machine that cannot load the backup, and a member refu
   const { options, start, backup } = await runAndStop('a', machine)
   const edited = databaseWith('CREATE TABLE adds (n TEXT)', '')
 
-  for (const [wrong, message] of [
-    [inTables, 'a sqlite machine, but `machine` is a collections machine'],
-    [counter, 'a sqlite machine, but `machine` is a plain machine'],
-    [inDatabase, 'this code supports only version 1'],
-    [edited, 'migration 1 differs'],
-  ] as const)
+  const refusals = [
+    { wrong: inTables, message: 'a sqlite machine, but `machine` is a collections machine' },
+    { wrong: counter, message: 'a sqlite machine, but `machine` is a plain machine' },
+    { wrong: inDatabase, message: 'this code supports only version 1' },
+    { wrong: edited, message: 'migration 1 differs' },
+  ]
+  for (const { wrong, message } of refusals)
     await expect(restoreFromBackup(options('a', wrong, 'new'), backup)).rejects.toThrow(message)
 
   await restoreFromBackup(options('a', machine, 'new'), backup)
   await expect(start('a', inTables, 'new')).rejects.toThrow('the snapshot holds the state of a sqlite machine')
-  expect(await (await start('a', machine, 'new')).propose(1)).toBe(21)
+  const restored = await start('a', machine, 'new')
+  expect(await restored.propose(1)).toBe(nextRowId)
 })
 
 test('one member with another kind of machine stops, and runs again with the right one', async () => {
@@ -118,5 +127,6 @@ test('one member with another kind of machine stops, and runs again with the rig
   expect(await a.propose(1)).toBe(1)
   expect(await c.closed).toMatchObject({ code: 'incompatible', message: expect.stringContaining('a sqlite machine') })
 
-  expect(await (await start('c', inDatabase)).propose(2)).toBe(2)
+  const corrected = await start('c', inDatabase)
+  expect(await corrected.propose(2)).toBe(2)
 })

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import type { Alarm } from './api.ts'
+import type { Alarm } from './cluster.ts'
 import { eventsOf } from './events.ts'
 import { size } from './format.ts'
 import { adviceFor } from './health.ts'

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact'
 import { AlarmsView } from './alarms-view.tsx'
-import type { Api, Cluster } from './api.ts'
+import type { Api } from './api.ts'
+import type { Cluster } from './cluster.ts'
 import { BackupsView } from './backups-view.tsx'
 import { Banner } from './banner.tsx'
 import { shownName } from './bytes.ts'

@@ -6,13 +6,13 @@ import outage from './icons/outage.svg'
 import warning from './icons/warning.svg'
 
 const icons = { ok, warning, outage }
-const titleMarks = { ok: '', warning: 'Warning: ', outage: 'OUTAGE: ' }
+const titlePrefixes = { warning: 'Warning: ', outage: 'OUTAGE: ' }
 
 /** Shows the cluster's health at the top of the console, in the browser tab's title and in its icon. */
 export function Banner({ health, self }: { readonly health: Health; readonly self: string | undefined }): JSX.Element {
   const { level, headline, advice } = health
   const name = self === undefined ? 'Synod' : `${self} · Synod`
-  const title = level === 'ok' ? name : `${titleMarks[level]}${headline} · ${name}`
+  const title = level === 'ok' ? name : `${titlePrefixes[level]}${headline} · ${name}`
 
   useEffect(() => {
     const icon = document.querySelector('link[rel=icon]')

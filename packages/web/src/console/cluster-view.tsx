@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Cluster, SeenMember } from './api.ts'
+import type { Cluster, SeenMember } from './cluster.ts'
 import { Chart } from './chart.tsx'
 import { eventsOf } from './events.ts'
 import { counted, number, rounded, size } from './format.ts'

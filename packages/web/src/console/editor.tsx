@@ -41,6 +41,8 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
   const wasJson = /^\s*[[{]/.test(original.text) && isJson(original.text)
   const hasBrokenJson = wasJson && !isJson(text)
 
+  const warning = hasBrokenJson ? 'This is no longer valid JSON.' : ''
+
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
     setBusy(true)
@@ -71,7 +73,7 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
         onInput={(event) => change({ ...draft, text: event.currentTarget.value })}
       />
       {hasConflict && <Conflict kv={kv} discard={() => void finish(undefined)} keep={keepMine} />}
-      <p role="alert">{problem || (hasBrokenJson ? 'This is no longer valid JSON.' : '')}</p>
+      <p role="alert">{problem === '' ? warning : problem}</p>
       <div class="actions">
         <button type="submit" class="plain main" disabled={isBusy || hasConflict || text === original.text}>
           {hasBrokenJson ? 'Save anyway' : 'Save'}

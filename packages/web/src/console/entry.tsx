@@ -1,13 +1,15 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { storeVersion, type Api, type Cluster, type KeyValue } from './api.ts'
+import type { Api, KeyValue } from './api.ts'
+import { storeVersion, type Cluster } from './cluster.ts'
 import { bytesOf, shownKey, type Base64 } from './bytes.ts'
 import { Confirm } from './confirm.tsx'
 import type { Drafts } from './drafts.ts'
 import { Editor } from './editor.tsx'
 import { ExportValue } from './export-value.tsx'
-import { duration, number, size } from './format.ts'
+import { FindDeleted } from './find-deleted.tsx'
 import { History } from './history.tsx'
+import { KeyFacts } from './key-facts.tsx'
 import { mayChange } from './permissions.ts'
 import { useQuery } from './use-query.ts'
 import { editable, valueText, type EditableText } from './value-text.ts'
@@ -39,12 +41,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   useLayoutEffect(() => setLastSeen((before) => kv ?? before), [kv])
   const newest = kv ?? lastSeen
 
-  // The user's permission for this key is read again only when another user logs in.
-  const permission = useQuery(async () => mayChange(api, cluster.user, name), { name, version: cluster.user ?? '' })
-  // While the permission is loading, the pane offers no changes. If it cannot be read, the user may try to write,
-  // because the member checks the permission in any case.
-  const mayTryWithoutPermission = permission.error !== undefined
-  const mayWrite = cluster.mayWrite && (permission.data ?? mayTryWithoutPermission)
+  const { mayWrite, isDeniedToUser } = useWritePermission(api, cluster, name)
 
   const [outcome, setOutcome] = useState<Outcome>()
   const finishChange = async (result: Outcome | undefined): Promise<void> => {
@@ -64,10 +61,15 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   }
   const editableValue = useMemo(() => editableTextOf(kv?.value ?? ''), [kv?.value])
 
-  const restore = async ({ value = '' }: KeyValue): Promise<void> =>
-    finishChange(await attempt('restored', async () => save(api, name, value, revisionOf(kv))))
-  const deleteKey = async (): Promise<void> =>
-    finishChange(await attempt('deleted', async () => remove(api, name, revisionOf(kv))))
+  // Each write succeeds only if the key is still at the revision on the screen. `attempt` words the outcome for the user.
+  const restore = async ({ value = '' }: KeyValue): Promise<void> => {
+    const result = await attempt('restored', async () => save(api, name, value, revisionOf(kv)))
+    await finishChange(result)
+  }
+  const deleteKey = async (): Promise<void> => {
+    const result = await attempt('deleted', async () => remove(api, name, revisionOf(kv)))
+    await finishChange(result)
+  }
 
   return (
     <>
@@ -75,7 +77,8 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
       <p class="summary" role="status">
         {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
         {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}
-        {kv === undefined ? data !== undefined && 'This key does not exist.' : <KeyFacts api={api} kv={kv} />}
+        {data !== undefined && kv === undefined && 'This key does not exist.'}
+        {kv !== undefined && <KeyFacts api={api} kv={kv} />}
       </p>
       {draft !== undefined && data !== undefined && (
         <Editor
@@ -90,9 +93,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
       {draft === undefined && kv !== undefined && (
         <>
           <Value value={kv.value ?? ''} />
-          {cluster.mayWrite && permission.data === false && (
-            <p class="summary">You may read this key, but not change it.</p>
-          )}
+          {isDeniedToUser && <p class="summary">You may read this key, but not change it.</p>}
           <div class="actions">
             {mayWrite && editableValue !== undefined && (
               <button type="button" class="plain" ref={editButton} onClick={() => startEditing(editableValue)}>
@@ -112,6 +113,27 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   )
 }
 
+interface WritePermission {
+  /** Whether the pane offers to change the key. */
+  readonly mayWrite: boolean
+  /** The console allows writes, but the user's roles do not allow writing this key. */
+  readonly isDeniedToUser: boolean
+}
+
+/** Reads the user's permission for a key. It is read again only when another user logs in. */
+function useWritePermission(api: Api, cluster: Cluster, name: Base64): WritePermission {
+  const read = async (): Promise<boolean> => mayChange(api, cluster.user, name)
+  const { data: isAllowed, error } = useQuery(read, { name, version: cluster.user ?? '' })
+
+  // While the permission is loading, the pane offers no changes. If it cannot be read, the user may try to write,
+  // because the member checks the permission in any case.
+  const isUnreadable = error !== undefined
+  return {
+    mayWrite: cluster.mayWrite && (isAllowed ?? isUnreadable),
+    isDeniedToUser: cluster.mayWrite && isAllowed === false,
+  }
+}
+
 /** Undefined if the value cannot be edited as text. */
 function editableTextOf(value: Base64): EditableText | undefined {
   const text = valueText(bytesOf(value))
@@ -127,73 +149,4 @@ function useFocusAfterEditing(isEditing: boolean): { current: HTMLButtonElement 
     wasEditing.current = isEditing
   }, [isEditing])
   return button
-}
-
-/** A key's version, revision and size, and its lease with the time that is left. */
-function KeyFacts({ api, kv }: { readonly api: Api; readonly kv: KeyValue }): JSX.Element {
-  const { lease } = kv
-  const read = async (): Promise<number | undefined> => (lease === undefined ? undefined : api.timeLeft(lease))
-  const { data: secondsLeft, error } = useQuery(read, { name: lease ?? '', intervalMs: 5000 })
-  // An expired lease has -1 seconds left.
-  const showsTimeLeft = secondsLeft !== undefined && secondsLeft >= 0 && error === undefined
-  const valueBytes = atob(kv.value ?? '').length
-
-  return (
-    <>
-      Version {number(kv.version)}, revision {number(kv.mod_revision)}, {size(valueBytes)}
-      {lease !== undefined && `, lease ${leaseIdText(lease)}`}
-      {showsTimeLeft && ` with ${duration(1000 * secondsLeft)} left`}
-    </>
-  )
-}
-
-/**
- * The API gives a lease ID as a signed decimal number. This shows it like the command line: unsigned, in hexadecimal.
- */
-function leaseIdText(lease: string): string {
-  return BigInt.asUintN(64, BigInt(lease)).toString(16).padStart(16, '0')
-}
-
-interface FindDeletedProps {
-  readonly api: Api
-  readonly name: Base64
-  readonly found: (kv: KeyValue) => void
-}
-
-/**
- * A form that finds the history of a deleted key. The API cannot tell when a key was deleted, so the user must enter a
- * revision at which it existed, for example from the audit log.
- */
-function FindDeleted({ api, name, found }: FindDeletedProps): JSX.Element {
-  const [revision, setRevision] = useState('')
-  const [problem, setProblem] = useState('')
-
-  const submit = (event: Event): void => {
-    event.preventDefault()
-    api.range({ key: name, revision }).then(
-      ({ kvs: [kv] = [] }) => (kv === undefined ? setProblem('The key did not exist at that revision.') : found(kv)),
-      (error: Error) => setProblem(`That revision cannot be read: ${error.message}.`),
-    )
-  }
-
-  return (
-    <form class="editor" onSubmit={submit}>
-      <label>
-        If it was deleted, enter a revision at which it existed
-        <input
-          type="number"
-          min={1}
-          required
-          value={revision}
-          onInput={(event) => setRevision(event.currentTarget.value)}
-        />
-      </label>
-      <p role="alert">{problem}</p>
-      <div class="actions">
-        <button type="submit" class="plain">
-          Show history
-        </button>
-      </div>
-    </form>
-  )
 }

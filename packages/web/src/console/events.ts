@@ -1,5 +1,5 @@
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Cluster, Moment } from './api.ts'
+import type { Cluster, Moment } from './cluster.ts'
 
 /** A line in the console's list of events. It happened `ago` milliseconds ago, at `time` by the member's clock. */
 export interface ClusterEvent extends Pick<Moment, 'ago' | 'time'> {

@@ -1,27 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Cluster, Moment } from './api.ts'
-import { eventsOf } from './events.ts'
-import { size, timeAgo } from './format.ts'
+import { healthy, leaderless } from '../../test/fixtures/console/moments.ts'
+import type { Cluster, Moment } from './cluster.ts'
 import { healthOf } from './health.ts'
 
-// The console's banner and event list must tell an operator what works, what is broken, and what to do. These tests
-// build the report of a three-member cluster, as m2 would send it, and check the text for each state.
+// The console's banner must tell an operator what works, what is broken, and what to do. These tests build the report of
+// a three-member cluster, as m2 would send it, and check the text for each state. In `healthy`, m1 is the leader.
 //
 // A `Moment` is one state of the cluster, in which `silent` lists the members that m2 cannot reach. In the report,
 // `spare` is how many more voters may fail, and is negative without a quorum. `readsLocally` is true if m2 cannot serve
 // linearizable reads.
-
-const leaderless: Moment = {
-  ago: 0,
-  time: 0,
-  term: 0,
-  members: ['m1', 'm2', 'm3'],
-  silent: [],
-  unhealthy: {},
-  hasQuorum: true,
-  alarms: [],
-}
-const healthy: Moment = { ...leaderless, leader: 'm1', term: 1 }
 
 /**
  * The banner as `level: headline. advice`, for a cluster in the state `now`. `changes` overrides the report's fields.
@@ -71,10 +58,6 @@ test('a member that is connected but unhealthy is named, with the reason', () =>
   expect(bannerText({ ...stalled, silent: ['m1'] }, { spare: -1 })).toMatch(
     /^outage: No quorum.* m1 is unreach.* m3 has a/,
   )
-
-  expect(
-    eventsOf({ history: [healthy, stalled, healthy], self: 'm2', engine: 'raft' }).map(({ text }) => text),
-  ).toEqual(['m3 is healthy again', 'm3 has a disk that does not respond', 'm2 started'])
 })
 
 const m1 = { name: 'm1', id: '1', clientUrls: [], isLearner: false, condition: 'healthy' } as const
@@ -115,41 +98,4 @@ test('PBFT is described in its own terms, and a primary without a quorum is an o
   // The other replicas may still serve one that waits alone for a new view.
   expect(bannerText(leaderless, { engine, readsLocally: false })).toMatch(/^warning: m2 is waiting for a new view/)
   expect(bannerText({ ...healthy, leader: 'm2', silent: ['m1', 'm3'] }, { engine })).toMatch(/^outage: No quorum/)
-  expect(eventsOf({ history: [leaderless, healthy], self: 'm2', engine })[0]?.text).toBe(
-    'm1 became the primary in view 1',
-  )
-})
-
-test('the loss and return of the quorum are events, even if the primary stays', () => {
-  const history = [healthy, { ...healthy, silent: ['m3'], hasQuorum: false }, healthy]
-
-  expect(eventsOf({ history, self: 'm2', engine: 'pbft' }).map(({ text, isProblem }) => [text, isProblem])).toEqual([
-    ['The quorum was restored', false],
-    ['m3 is reachable again', false],
-    ['The quorum was lost', true],
-    ['m3 became unreachable', true],
-    ['m2 started', false],
-  ])
-})
-
-test('the events list each change once, newest first', () => {
-  const history: Moment[] = [
-    { ...healthy, ago: 90_000 },
-    { ...healthy, ago: 60_000, silent: ['m1'] },
-    { ...healthy, ago: 59_000, leader: 'm2', term: 2, silent: ['m1'] },
-    { ...healthy, ago: 9000, leader: 'm2', term: 2, members: ['m2', 'm3', 'm4'], alarms: ['NOSPACE'] },
-  ]
-
-  expect(eventsOf({ history, self: 'm3', engine: 'raft' }).map(({ ago, text }) => `${timeAgo(ago)}: ${text}`)).toEqual([
-    '9 s ago: The NOSPACE alarm was raised',
-    '9 s ago: m1 was removed',
-    '9 s ago: m4 was added',
-    '59 s ago: m2 became the leader in term 2',
-    '60 s ago: m1 became unreachable',
-    '2 min ago: m3 started',
-  ])
-})
-
-test('sizes are shown in binary units', () => {
-  expect([1, 1023, 1024, 1.5 * 2 ** 30].map(size)).toEqual(['1 byte', '1,023 bytes', '1 KiB', '1.5 GiB'])
 })

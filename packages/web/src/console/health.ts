@@ -9,7 +9,7 @@
 //   "term".
 
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Alarm, Cluster, Moment } from './api.ts'
+import type { Alarm, Cluster, Moment } from './cluster.ts'
 import { counted, size } from './format.ts'
 
 /** The state of the cluster, as the banner, the tab's title and its icon show it. */

@@ -22,7 +22,7 @@ interface HistoryProps {
 
 /** A key's versions, each with its difference from the one before. */
 export function History({ api, newest, current, restore }: HistoryProps): JSX.Element | null {
-  const [shownCount, setCount] = useState(pageVersions)
+  const [shownCount, setShownCount] = useState(pageVersions)
   // Each version is shown as a diff from the one before it, so one more is read than is shown.
   const { data, error } = useQuery(async () => versionsOf(api, newest, shownCount + 1), {
     // The query starts over if the key is deleted and created again.
@@ -75,7 +75,7 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
       </ol>
       {isCompacted && <p class="summary">Older versions have been compacted.</p>}
       {hasMore && (
-        <button type="button" class="plain" onClick={() => setCount(shownCount + pageVersions)}>
+        <button type="button" class="plain" onClick={() => setShownCount(shownCount + pageVersions)}>
           Show older versions
         </button>
       )}

@@ -1,66 +1,17 @@
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
-import { Failed, storeVersion, type Cluster } from './api.ts'
+import { useEffect, useRef } from 'preact/hooks'
+import type { Cluster } from './cluster.ts'
 import { base64OfText, bytesOf, shownKey, textOf, type Base64 } from './bytes.ts'
 import type { Drafts } from './drafts.ts'
 import { Entry } from './entry.tsx'
 import { counted, number } from './format.ts'
-import { listPages, searchKeys, type Listing, type Row } from './listing.ts'
+import type { Row } from './listing.ts'
 import { navigate } from './navigation.ts'
 import { NewKey } from './new-key.tsx'
 import { SearchField, type ViewProps } from './parts.tsx'
-import { readableRows } from './permissions.ts'
 import { hrefOf, parentOf, type Route } from './route.ts'
-import { useQuery, type Query } from './use-query.ts'
-
-/**
- * The `rows` of the list, each a key or a folder. If there are more, `next` is the key at which they begin. `count` is
- * the number of keys with the prefix. Keys and prefixes are bytes, which the page keeps in base64.
- */
-interface ListedKeys extends Listing {
-  /** For a search, the number of keys that were examined. */
-  readonly searched?: number
-  /** The user may not read this prefix. The rows are what the user may read instead. */
-  readonly isForbidden?: boolean
-}
-
-/**
- * Loads the list of keys for the prefix and the search text in the URL. Returns the query, and a function that extends
- * the list by a page. Whenever the store changes, all pages that are shown are read again.
- */
-function useKeys({ api, cluster, route }: ViewProps): readonly [Query<ListedKeys>, showMore: () => void] {
-  const { prefix = '', search = '' } = route
-  const listId = `${prefix} ${search}`
-
-  // The number of pages is stored together with the list that it belongs to, so that another list starts at one page.
-  const [paging, setPaging] = useState({ listId, pages: 1 })
-  const pages = paging.listId === listId ? paging.pages : 1
-
-  const read = async (signal: AbortSignal): Promise<ListedKeys> => {
-    const source = { range: async (request: object) => api.range(request, signal) }
-    try {
-      return await (search === '' ? listPages(source, prefix, pages) : searchKeys(source, prefix, search, pages))
-    } catch (error) {
-      if (!(error instanceof Failed && error.status === 403)) throw error
-      // The status 403 means that the user may not read this prefix.
-      return { rows: await readableRows(api, cluster.user), next: undefined, count: 0, isForbidden: true }
-    }
-  }
-
-  // The query calls `read` for each new `name`, and again whenever the `version` changes. A search waits briefly before
-  // it starts, because the user may still be typing.
-  const query = useQuery(read, { name: listId, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
-
-  // Asking for another page changes neither the name nor the version, so the query must be told to read again. That
-  // happens in an effect, because `read` sees the new number of pages only after the next render.
-  useEffect(() => {
-    if (paging.pages > 1) void query.refresh()
-    // oxlint-disable-next-line react-hooks/exhaustive-deps -- must run only when the user asks for another page
-  }, [paging])
-
-  const showMore = (): void => setPaging({ listId, pages: pages + 1 })
-  return [query, showMore]
-}
+import { useKeys, type ListedKeys } from './use-keys.ts'
+import type { Query } from './use-query.ts'
 
 /** The console's Keys tab: the list of keys under a prefix, beside the selected key or the form for a new one. */
 export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.Element {
@@ -178,6 +129,7 @@ function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readon
   )
 }
 
+/** The list itself: a link for each key or folder. */
 function Rows({
   found: { rows, isForbidden },
   route,

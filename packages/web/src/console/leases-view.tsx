@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import type { Cluster } from './api.ts'
+import type { Cluster } from './cluster.ts'
 import { bytesOf, shownKey, type Base64 } from './bytes.ts'
 import { counted, duration, number } from './format.ts'
 import { presentOf } from './health.ts'

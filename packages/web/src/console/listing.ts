@@ -35,7 +35,7 @@ export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64
   const prefixBytes = bytesOf(prefix)
   const end = base64Of(prefixEnd(prefixBytes))
   const rows: Row[] = []
-  let next: Base64 | undefined = from || firstKey
+  let next: Base64 | undefined = from === '' ? firstKey : from
   let count = 0
 
   for (let requests = 0; next !== undefined && requests < requestsMax && rows.length < rowsWanted; requests++) {
@@ -94,7 +94,7 @@ export async function searchKeys(
   const wanted = text.toLowerCase()
   const rows: Row[] = []
   const isFull = (): boolean => rows.length >= pages * searchPage.matches
-  let next: Base64 | undefined = prefix || firstKey
+  let next: Base64 | undefined = prefix === '' ? firstKey : prefix
   let count = 0
   let searched = 0
 

@@ -99,6 +99,7 @@ export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
   const query = useQuery(read, { name: 'load', intervalMs: 2000 })
 
   const renderLoad = (load: Load): JSX.Element => {
+    // The period is a divisor, so it must not be zero.
     const periodMs = Math.max(1, Number(load.milliseconds ?? 0))
     const perSecond = (total = '0'): number => (1000 * Number(total)) / periodMs
     const columns: readonly Column<Row>[] = [

@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact'
-import type { Api, Cluster, SeenMember } from './api.ts'
+import type { Api } from './api.ts'
+import type { Cluster, SeenMember } from './cluster.ts'
 import { bytesOf, shownKey, type Base64 } from './bytes.ts'
 import type { ClusterEvent } from './events.ts'
 import { capitalized, timeAgo, timeOfDay } from './format.ts'

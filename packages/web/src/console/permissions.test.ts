@@ -10,13 +10,21 @@ const other = base64OfText('b')
 const appEnd = base64Of(prefixEnd(bytesOf(app)))
 const noUpperBound = base64Of(Uint8Array.of(0))
 
-// Each case is a permission, and those of the three keys that it allows writing. The default `permType` is READ.
+// The default `permType` is READ.
 test.each([
-  ['for reading only', { key: app, range_end: appEnd }, []],
-  ['for one key', { permType: 'WRITE', key: config }, [config]],
-  ['for a prefix', { permType: 'READWRITE', key: app, range_end: appEnd }, [app, config]],
-  ['for all keys', { permType: 'WRITE', range_end: noUpperBound }, [app, config, other]],
-  ['from one key on', { permType: 'WRITE', key: config, range_end: noUpperBound }, [config, other]],
-])('a permission %s allows writes to exactly the expected keys', (_, permission, keys) => {
-  expect([app, config, other].filter((key) => allowsWrite(permission, key))).toEqual(keys)
+  { scope: 'for reading only', permission: { key: app, range_end: appEnd }, writable: [] },
+  { scope: 'for one key', permission: { permType: 'WRITE', key: config }, writable: [config] },
+  {
+    scope: 'for a prefix',
+    permission: { permType: 'READWRITE', key: app, range_end: appEnd },
+    writable: [app, config],
+  },
+  { scope: 'for all keys', permission: { permType: 'WRITE', range_end: noUpperBound }, writable: [app, config, other] },
+  {
+    scope: 'from one key on',
+    permission: { permType: 'WRITE', key: config, range_end: noUpperBound },
+    writable: [config, other],
+  },
+])('a permission $scope allows writes to exactly the expected keys', ({ permission, writable }) => {
+  expect([app, config, other].filter((key) => allowsWrite(permission, key))).toEqual(writable)
 })

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Cluster, Moment } from './api.ts'
+import type { Cluster, Moment } from './cluster.ts'
 import { timeAgo } from './format.ts'
 
 /** The time axis covers the member's history, but at least 20 seconds and at most an hour. */

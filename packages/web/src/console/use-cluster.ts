@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
-import { Failed, type Api, type Cluster } from './api.ts'
+import { Failed, type Api } from './api.ts'
+import type { Cluster } from './cluster.ts'
 
 const normalIntervalMs = 1000
 /**

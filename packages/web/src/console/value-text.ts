@@ -14,8 +14,8 @@ export function valueText(value: Uint8Array): string | undefined {
   const text = textOf(value)
   if (text === undefined) return undefined
 
-  // Tabs and line breaks are the only control characters (`\p{Cc}`) that text may contain. The pattern uses a double
-  // negation to subtract them: it matches whatever is not a printable character, a tab or a line break.
+  // Tabs and line breaks are the only control characters that text may contain. In the pattern, `\P{Cc}` is any
+  // character that is not a control character.
   const hasOtherControlCharacter = /[^\P{Cc}\t\n\r]/u.test(text)
   return hasOtherControlCharacter ? undefined : text
 }

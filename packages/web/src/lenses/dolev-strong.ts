@@ -52,7 +52,7 @@ export const explored: ExploredLens = {
  * order.
  */
 function stepInterpreter({ bounds }: Exploration): (text: string, nodes: readonly SceneNode[]) => Interpreted {
-  // `bounds` holds the model's parameters. Unless they set the number of rounds, it is f + 1.
+  // `bounds` holds the model's parameters. If their number of rounds is missing or 0, it is f + 1.
   const finalRound = Number(bounds['rounds']) || Number(bounds['faults']) + 1
   const lastRounds = new Map<NodeId, number>()
 

@@ -126,12 +126,14 @@ function explainChoice(space: FlpSpace, choice: SchedulerChoice): readonly Phras
       [...phrase`It has waited longest, `, ...waitingTime, '. Both 0 and 1 can still be decided after it.'],
     ]
 
+  // The valence of an event that is held back is `0-valent` or `1-valent`.
+  const onlyValueAfterOldest = valenceAfterOldest.charAt(0)
   return [
     ['Held back: ', ...eventPhrase(space, oldest)],
     [
       ...phrase`It has waited longest, `,
       ...waitingTime,
-      `. But if it came now, only ${valenceAfterOldest.charAt(0)} could be decided. So something else comes first:`,
+      `. But if it came now, only ${onlyValueAfterOldest} could be decided. So something else comes first:`,
     ],
     eventPhrase(space, next),
   ]

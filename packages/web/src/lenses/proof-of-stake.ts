@@ -101,7 +101,9 @@ function accusedIn({ proofs, equivocations }: Entry['block']): NodeId[] {
 /** The validators' share of all stake, as a percentage. */
 function shareOf(validators: readonly NodeId[], { stakes }: Entry): string {
   const sum = (ids: readonly NodeId[]): number => ids.reduce((total, id) => total + (stakes[id] ?? 0), 0)
-  return `${Math.round((100 * sum(validators)) / Math.max(1, sum(Object.keys(stakes))))}%`
+  // Avoid dividing by zero if there is no stake.
+  const totalStake = Math.max(1, sum(Object.keys(stakes)))
+  return `${Math.round((100 * sum(validators)) / totalStake)}%`
 }
 
 /**

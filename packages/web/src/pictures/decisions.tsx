@@ -1,6 +1,6 @@
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
-import type { PaxosLook } from '../lenses/paxos.ts'
+import type { PaxosLook } from '../lenses/paxos/look.ts'
 import { lastLookAt, lookAt } from '../recording/recording.ts'
 import { inputAt } from './board/ballots.ts'
 import { Board, Row, Value } from './board/board.tsx'

@@ -1,6 +1,6 @@
 import { majority, type NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
-import type { PaxosLook } from '../lenses/paxos.ts'
+import type { PaxosLook } from '../lenses/paxos/look.ts'
 import { lastLookAt, type Recorded } from '../recording/recording.ts'
 import { ballotsAt, compareBallots, inputAt, type BallotHistory } from './board/ballots.ts'
 import { Board, Row, Value } from './board/board.tsx'

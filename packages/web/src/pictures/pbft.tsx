@@ -1,6 +1,6 @@
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
-import type { PbftLook } from '../lenses/pbft.ts'
+import type { PbftLook } from '../lenses/pbft/look.ts'
 import { lastLookAt, lookAt } from '../recording/recording.ts'
 import { latest } from '../recording/sorted.ts'
 import { QuorumRows } from '../view/quorums.tsx'

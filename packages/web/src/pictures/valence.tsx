@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact'
 import type { ValenceScheduler } from '../lenses/flp.ts'
-import type { PaxosLook } from '../lenses/paxos.ts'
+import type { PaxosLook } from '../lenses/paxos/look.ts'
 import { phrase, type Phrase } from '../recording/phrase.ts'
 import { lastLookAt } from '../recording/recording.ts'
 import { hueOf } from '../view/hues.ts'

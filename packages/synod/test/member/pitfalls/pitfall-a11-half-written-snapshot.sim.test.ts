@@ -41,7 +41,11 @@ function writeWithPowerCut(cutAfter: number): Outcome {
   for (let value = 1; value <= puts; value++) {
     // The power cut may fail one attempt.
     for (let tries = 0; tries < 2; tries++) {
-      if (cluster.run(1_000, leads) && typeof cluster.put('a', value, 200) === 'number') break
+      if (!cluster.run(1_000, leads)) continue
+
+      const result = cluster.put('a', value, 200)
+      const isAcknowledged = typeof result === 'number'
+      if (isAcknowledged) break
     }
   }
   cluster.run(500)

@@ -15,6 +15,7 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // head. The records lie in between, followed by zeros. `disk.spoil(file, offset)` makes one block unreadable.
 
 const blockBytes = 4096
+const members = ['a', 'b', 'c']
 
 /** A cluster, and the follower whose disk is damaged. */
 interface Setup {
@@ -22,10 +23,10 @@ interface Setup {
   readonly id: NodeId
 }
 
-function setUp(puts: number): Setup {
+function setUp({ writes }: { readonly writes: number }): Setup {
   const cluster = new TallyCluster({ seed: 11 })
   cluster.startAll()
-  cluster.puts(1, puts)
+  cluster.puts(1, writes)
   cluster.run(500)
   return { cluster, id: present(cluster.followers()[0], 'somebody follows') }
 }
@@ -35,17 +36,21 @@ function newestFile({ cluster, id }: Setup, prefix: string): { name: string; end
   const files = [...cluster.node(id).disk.files].filter(
     ([name, { bytes }]) => name.startsWith(prefix) && bytes.some((byte) => byte > 0),
   )
-  const [name, { bytes }] = present(files.toSorted(([a], [b]) => (a < b ? -1 : 1)).at(-1), `there is a ${prefix}`)
+  const byName = files.toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const [name, { bytes }] = present(byName.at(-1), `there is a ${prefix}`)
 
   const withoutHeadCopy = prefix === 'journal-' ? bytes.subarray(0, -blockBytes) : bytes
   return { name, end: withoutHeadCopy.findLastIndex((byte) => byte !== 0) + 1 }
 }
 
-/** Starts the member with one peer that needs its vote, and then with both. Returns the errors that it logged. */
-function startAndRepair({ cluster, id }: Setup): string[] {
+/**
+ * Restarts the damaged member with one peer, and checks that it withholds the vote that an election needs. Then starts
+ * the other peer, and checks that the member catches up. Returns the errors that it logged.
+ */
+function expectNoVoteUntilRepaired({ cluster, id }: Setup): string[] {
   const firstLogLine = cluster.logs.length
-  const [firstPeer, secondPeer] = ['a', 'b', 'c'].filter((other) => other !== id)
-  for (const other of ['a', 'b', 'c']) cluster.kill(other)
+  const [firstPeer, secondPeer] = members.filter((other) => other !== id)
+  for (const member of members) cluster.kill(member)
 
   cluster.start(id)
   cluster.start(present(firstPeer, 'there are three'))
@@ -65,9 +70,9 @@ function startAndRepair({ cluster, id }: Setup): string[] {
 function restartWithOnePeer({ cluster, id }: Setup): string[] {
   const firstLogLine = cluster.logs.length
 
-  for (const other of ['a', 'b', 'c']) cluster.kill(other)
+  for (const member of members) cluster.kill(member)
   cluster.start(id)
-  const peer = ['a', 'b', 'c'].find((other) => other !== id)
+  const peer = members.find((other) => other !== id)
   cluster.start(present(peer, 'there are three'))
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
   return cluster.logs.slice(firstLogLine).filter((line) => line.startsWith(`${id} error`))
@@ -88,11 +93,11 @@ test.each([
   { where: 'under every record', at: blocksAfterHead },
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
   // These writes are too few for a snapshot, so the journal holds all the data.
-  const setup = setUp(42)
+  const setup = setUp({ writes: 42 })
   const { name, end } = newestFile(setup, 'journal-')
   for (const offset of at(end)) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
 
-  const errors = startAndRepair(setup)
+  const errors = expectNoVoteUntilRepaired(setup)
   // A member can also notice a loss from the recorded length of its journal, but that length can be out of date. So the
   // read errors alone must reveal the loss, and the error about the length must not appear.
   expect(errors.filter((line) => line.includes('the end of the journal is lost'))).toEqual([])
@@ -105,21 +110,23 @@ test.each([
   )
 
   // The sector was overwritten, and the lost data no longer matters.
-  expect(restartWithOnePeer(setup)).not.toContain(`${setup.id} error ${cannotRead}`)
+  const laterErrors = restartWithOnePeer(setup)
+  expect(laterErrors).not.toContain(`${setup.id} error ${cannotRead}`)
 })
 
 test('a member with an unreadable sector in its snapshot fetches the snapshot from its leader', () => {
-  const setup = setUp(200)
+  const setup = setUp({ writes: 200 })
   const { name } = newestFile(setup, 'snapshot-')
   expect(setup.cluster.node(setup.id).disk.spoil(name, 0)).toBe(true)
 
-  expect(startAndRepair(setup)).toContain(`${setup.id} error the snapshot cannot be used`)
+  const errors = expectNoVoteUntilRepaired(setup)
+
+  expect(errors).toContain(`${setup.id} error the snapshot cannot be used`)
   expect(setup.cluster.logs).toContain(`${setup.id} info installed a snapshot`)
 })
 
 test('a member that cannot read its identity stops, and says what to do', () => {
-  const setup = setUp(5)
-  const { cluster, id } = setup
+  const { cluster, id } = setUp({ writes: 5 })
   cluster.kill(id)
 
   cluster.node(id).disk.spoil('identity', 0)

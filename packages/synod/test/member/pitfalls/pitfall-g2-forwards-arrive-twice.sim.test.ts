@@ -39,21 +39,23 @@ test.each(['oldest first', 'newest first'])('a command that is forwarded twice i
   expect(cluster.machines.get(leader)?.operations).toEqual([1, 2, 3, 4, 5])
 })
 
-// Goal: a lost refusal is resent. Otherwise the command would stay in flight forever, and nothing more would be
-// forwarded in that term. Method: the leader's disk is full, and its first refusals are dropped.
+// Goal: if the leader refuses a forwarded command and the refusal is lost, it is resent. Otherwise the command would
+// stay in flight forever, and nothing more would be forwarded in that term. Method: the leader's disk is full, and its
+// first refusals are dropped.
 test('a lost refusal is resent, and the origin continues', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [origin = 'b', third = 'c'] = cluster.followers()
 
-  // Drop the first four refusals. `onFrame` returns false to drop a frame.
-  let lost = 0
+  // `onFrame` returns false to drop a frame.
+  const refusalsToDrop = 4
+  let refusalsSent = 0
   cluster.onFrame = (_from, to, frame) => {
     if (to !== origin || kindOf(frame) !== 'refused') return true
 
-    lost++
-    return lost > 4
+    refusalsSent++
+    return refusalsSent > refusalsToDrop
   }
   const { term } = cluster.present(leader).status
   // Mark the leader's disk as full. The third member reports a full disk too, so the leader does not hand over to it.
@@ -64,7 +66,9 @@ test('a lost refusal is resent, and the origin continues', () => {
   const answers = values.map((value) => cluster.put(origin, value))
   const codes = answers.map((answer) => (typeof answer === 'object' ? answer.detail.code : answer))
   expect(codes).toEqual(['no-space', 'no-space', 'no-space'])
-  expect(lost).toBeGreaterThan(4)
+  expect(refusalsSent).toBeGreaterThan(refusalsToDrop)
+
+  // With free space again, the origin's next commands are applied in the same term.
 
   for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = true
   cluster.puts(4, 5, () => origin)

@@ -3,7 +3,7 @@
 // In a look, an empty string stands for no ballot or no value.
 
 import type { NodeId } from 'synod/internal/core'
-import type { PaxosLook } from '../../lenses/paxos.ts'
+import type { PaxosLook } from '../../lenses/paxos/look.ts'
 import type { Recorded } from '../../recording/recording.ts'
 
 /** What has happened in one ballot. No member knows all of it. */

@@ -3,7 +3,8 @@
 //
 // A look is a replica's visible state. `lastLookAt` returns the last one up to a moment, even if the replica is down.
 
-import type { PbftLook, PbftMeaning, Phase } from '../../lenses/pbft.ts'
+import type { PbftMeaning, Phase } from '../../lenses/pbft/labels.ts'
+import type { PbftLook } from '../../lenses/pbft/look.ts'
 import type { Message } from '../../recording/message.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
 import { firstAfter, timeOf } from '../../recording/sorted.ts'

@@ -1,6 +1,6 @@
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
-import type { PbftLook } from '../../lenses/pbft.ts'
+import type { PbftLook } from '../../lenses/pbft/look.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
 import { Figure } from '../../view/ring/cards.tsx'
 import { Arrowhead, fitted, namesWidth, type Point } from '../lanes/lanes.tsx'

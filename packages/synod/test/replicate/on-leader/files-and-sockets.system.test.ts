@@ -1,15 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { backupFromDirectory, collections, connect, restoreFromBackup, table, Unknown } from '../../src/api/index.ts'
-import { sqlite } from '../../src/api/sqlite.ts'
-import { crash } from '../fixtures/replicate/crash.ts'
-import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
+import { backupFromDirectory, collections, connect, restoreFromBackup, table, Unknown } from '../../../src/api/index.ts'
+import { sqlite } from '../../../src/api/sqlite.ts'
+import { crash } from '../../fixtures/replicate/crash.ts'
+import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 
 // With `execution: 'leader'`, only the leader runs a command, and the members replicate what it wrote. A command
-// therefore need not be deterministic, and its code may change.
-//
-// Goal: the parts of that mode that need real files and sockets work. Method: members in this process.
+// therefore need not be deterministic, and its code may change. These tests cover backups and clients in that mode.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
@@ -56,7 +54,8 @@ test.each([
   // The old code stores 13 random IDs, which no replay could reproduce. A backup is saved before the last one.
   const old = await cluster.start(optionsIn('old', randomUUID))
   const ids = []
-  for (let count = 0; count < 12; count++) ids.push(await old.commands.add(undefined, { key: `${count}` }))
+  const savedCount = 12
+  for (let count = 0; count < savedCount; count++) ids.push(await old.commands.add(undefined, { key: `${count}` }))
   await old.backup(fileOf('saved'))
   ids.push(await old.commands.add())
   await crash(old, optionsIn('old').data)
@@ -71,61 +70,11 @@ test.each([
     expect(await member.commands.add(undefined, { key: '11' })).toBe(ids[11])
     // The new code stores the ID "new".
     await member.commands.add()
-    expect(await member.queries.all()).toEqual([...(folder === 'saved' ? ids.slice(0, 12) : ids), 'new'])
+    const oldIds = folder === 'saved' ? ids.slice(0, savedCount) : ids
+    expect(await member.queries.all()).toEqual([...oldIds, 'new'])
     await member.close()
   }
 })
-
-test('the option is refused where it would be ignored', async () => {
-  const cluster = await LocalCluster.create()
-  const options = cluster.options('a', 'a')
-  const misplaced = { execution: 'leader' }
-
-  const besideMachine = cluster.start({ ...options, ...misplaced })
-  const inPlainMachine = cluster.start({ ...options, machine: { ...options.machine, ...misplaced } })
-
-  await expect(besideMachine).rejects.toThrow('belongs beside `commands`')
-  await expect(inPlainMachine).rejects.toThrow('belongs beside `commands`')
-})
-
-/** The most bytes that the writes and the result of one command may have. */
-const limit = 19 * 2 ** 20
-
-test('a command that exceeds a log entry is rejected, and one just below the limit works', async () => {
-  const machine = sqlite({
-    execution: 'leader',
-    migrations: ['CREATE TABLE texts (text TEXT)'],
-    commands: {
-      write: (db, length: number) => db.prepare('INSERT INTO texts VALUES (?)').run('x'.repeat(length)).changes,
-      read: (_, length: number) => 'é'.repeat(length),
-    },
-    queries: { lengths: (db) => db.prepare('SELECT length(text) AS length FROM texts').all() },
-  })
-  const cluster = await LocalCluster.create()
-  const optionsOf = (name: string) => ({
-    ...cluster.options(name, 'ab'),
-    machine,
-    electionTimeout: 2000,
-    timeout: 100_000,
-  })
-  const members = await Promise.all(['a', 'b'].map(async (name) => cluster.start(optionsOf(name))))
-
-  // Wait until there is a leader, and then call the other member, so that each command is forwarded.
-  for (const member of members) await member.read()
-  const { commands, queries } = members.find(({ leads }) => !leads) ?? expect.unreachable()
-  const tooLarge = {
-    name: 'Rejected',
-    detail: { errorCode: 'too-large' },
-    message: expect.stringContaining('split the work into several commands'),
-  }
-
-  await expect(commands.write(limit)).rejects.toMatchObject(tooLarge)
-  // Each `é` takes two bytes.
-  await expect(commands.read(limit / 2)).rejects.toMatchObject(tooLarge)
-  await commands.write(limit - 100)
-
-  expect(await queries.lengths()).toEqual([{ length: limit - 100 }])
-}, 120_000)
 
 test('a client is told that its call was abandoned, and does not send it again', async () => {
   const cluster = await LocalCluster.create()
@@ -139,6 +88,7 @@ test('a client is told that its call was abandoned, and does not send it again',
   const client = connect<typeof machine>([cluster.addressOf('d')])
   onTestFinished(async () => client.close())
   const id = await client.commands.add()
+  // A member abandons a call that has lost two leaders, since the command may be what kills them. Fake that outcome.
   const propose = vi.spyOn(member, 'propose').mockRejectedValue(new Unknown('leaders were lost', { code: 'abandoned' }))
 
   await expect(client.commands.add()).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'abandoned' } })

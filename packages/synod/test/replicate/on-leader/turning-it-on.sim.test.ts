@@ -1,0 +1,111 @@
+import { expect, test } from 'vitest'
+import { simulateReplicas } from '../../../src/testing/replicas/simulate-replicas.ts'
+import { elect } from '../../fixtures/replicate/leadership.ts'
+import {
+  withoutFaults,
+  deployUnderLoad,
+  salesInDatabase,
+  salesInTables,
+  type SalesReplicas,
+} from '../../fixtures/replicate/sales-deployment.ts'
+
+// By default (`execution: 'all'`), every member runs each command. With `execution: 'leader'`, which the titles call
+// "the option", only the leader does. These tests count a command's runs to see when the option takes effect.
+// `deployUnderLoad` restarts each member in turn with other code, and fails unless all concurrent calls succeed.
+//
+// The option needs the cluster to have raised its "level", which says which of Synod's formats are in force. The members
+// in `holding` start with `holdUpgrade`, which postpones that raise until they restart without it, or until
+// `finalizeUpgrade()` is called.
+
+/** Counts how often a command runs, for one call on a cluster that has settled. */
+async function runsOfOneCall(replicas: SalesReplicas, counter: { runs: number }): Promise<number> {
+  await replicas.sleep(1000)
+  counter.runs = 0
+
+  await replicas.replica('a').commands.sell({ item: 'tea' })
+  await replicas.sleep(1000)
+  return counter.runs
+}
+
+/** A machine that increments `counter.runs` whenever its command `sell` runs, on any member. */
+function countingMachine(execution: 'leader' | 'all', counter: { runs: number }) {
+  return salesInTables(execution, () => {
+    counter.runs++
+    return 'sale'
+  })
+}
+
+/** The simulation runs a command twice on each of the three members, to check that it is deterministic. */
+const runsOnAll = 6
+
+test.each([
+  { turned: 'on', before: 'all', after: 'leader', runs: 1 },
+  { turned: 'off', before: 'leader', after: 'all', runs: runsOnAll },
+] as const)('a rolling deployment turns the option $turned', async ({ before, after, runs }) => {
+  const counter = { runs: 0 }
+
+  await simulateReplicas({ ...withoutFaults, machine: countingMachine(before, counter) }, async (replicas) => {
+    await deployUnderLoad(replicas, [countingMachine(after, counter)])
+
+    expect(await runsOfOneCall(replicas, counter)).toBe(runs)
+  })
+})
+
+test('one member with the option is enough', async () => {
+  const counter = { runs: 0 }
+
+  await simulateReplicas({ ...withoutFaults, machine: countingMachine('all', counter) }, async (replicas) => {
+    await replicas.replica('a').commands.sell({ item: 'tea' })
+    replicas.deploy('c', countingMachine('leader', counter))
+    await elect(replicas, 'b')
+
+    expect(await runsOfOneCall(replicas, counter)).toBe(1)
+  })
+})
+
+test('a deployment that also raises the cluster level fails no call', async () => {
+  const counter = { runs: 0 }
+  const holding = new Set(['a', 'b', 'c'])
+
+  await simulateReplicas({ ...withoutFaults, holding, machine: countingMachine('all', counter) }, async (replicas) => {
+    await replicas.replica('a').read()
+    holding.clear()
+    await deployUnderLoad(replicas, [countingMachine('leader', counter)])
+
+    expect(await runsOfOneCall(replicas, counter)).toBe(1)
+  })
+})
+
+test('until the cluster level is raised, an existing cluster runs commands on every member', async () => {
+  const counter = { runs: 0 }
+
+  await simulateReplicas(
+    { ...withoutFaults, holding: new Set(['c']), machine: countingMachine('all', counter) },
+    async (replicas) => {
+      await replicas.replica('a').commands.sell({ item: 'tea' })
+      replicas.deploy('a', countingMachine('leader', counter))
+
+      expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
+    },
+  )
+})
+
+test.each(['a', 'c'])('in a new cluster in which a holds the upgrade, a call on %s waits for it', async (member) => {
+  await simulateReplicas(
+    { ...withoutFaults, holding: new Set(['a']), machine: salesInDatabase('sale') },
+    async (replicas) => {
+      const { commands, queries } = replicas.replica(member)
+      await expect(commands.sell({ item: 'tea' })).rejects.toMatchObject({
+        name: 'Rejected',
+        detail: { code: 'version-pending' },
+        message: expect.stringContaining('finalizeUpgrade()'),
+      })
+
+      const waiting = commands.sell({ item: 'tea' })
+      await replicas.replica('a').finalizeUpgrade()
+
+      const receipt = await waiting
+      expect(await queries.sales()).toEqual([receipt])
+    },
+  )
+})

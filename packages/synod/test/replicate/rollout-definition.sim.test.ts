@@ -1,0 +1,69 @@
+import { eq, gt, relations, sql } from 'drizzle-orm'
+import { alias } from 'drizzle-orm/sqlite-core'
+import { expect, test } from 'vitest'
+import { drizzle } from '../../src/api/drizzle.ts'
+import { sqlite } from '../../src/api/sqlite.ts'
+import { createJobs, jobs, migrations } from '../fixtures/replicate/jobs-schema.ts'
+import { context, open } from '../fixtures/sqlite-store.ts'
+
+// With the option `rollout`, version 2 of a machine runs on the schema of version 1 until the cluster migrates, which is
+// called the _switch_. Here version 2 adds the column `priority`, with the default 3, to the table `jobs`. These tests
+// open such a machine alone, without a cluster.
+
+test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
+  const up = relations(jobs, ({ one }) => ({ up: one(jobs, { fields: [jobs.parent], references: [jobs.id] }) }))
+  const probingMachine = sqlite({
+    migrations,
+    rollout: { from: 1, to: 2, commands: {} },
+    commands: {
+      work(db) {
+        const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
+
+        // An upsert, an insert from a select, and an update all try to write the new column. The upsert runs twice, and
+        // leaves job 1 with the title "b". The insert copies it to job 2, whose parent is job 1.
+        const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
+        for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
+        const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
+        orm.insert(jobs).select(orm.select(child).from(jobs)).run()
+        orm.update(jobs).set({ priority: 5 }).run()
+
+        // Read the new column through a subquery, and whole rows through a join and through the relation `up`.
+        const other = alias(jobs, 'other')
+        const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
+        return {
+          version: db.version,
+          priority: orm.select().from(inner).orderBy(inner.priority).get()?.priority,
+          joined: orm.select().from(jobs).leftJoin(other, eq(jobs.parent, other.id)).all(),
+          withParent: orm.query.jobs.findFirst({ with: { up: true }, where: eq(jobs.id, 2) }).sync(),
+        }
+      },
+    },
+  })
+
+  // Open the machine without a cluster, so that no switch happens.
+  const store = probingMachine.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
+  const one = { id: 1, title: 'b', parent: null }
+  const two = { id: 2, title: 'b', parent: 1 }
+  const joined = [
+    { jobs: one, other: null },
+    { jobs: two, other: one },
+  ]
+
+  // The version is still 1, and the priority reads as its default. Whole rows have no priority.
+  const result = store.apply(['work'], context)
+  expect(result).toEqual({ version: 1, priority: 3, joined, withParent: { ...two, up: one } })
+  store.close()
+})
+
+// Each row changes a valid `rollout`, or has a `migration` to version 2 that no rollout can bridge.
+test.each([
+  { change: { to: 1 }, message: 'review `rollout` for each new version' },
+  { change: { from: 2 }, message: 'rollout.from must be' },
+  { change: { commands: { ad: true } }, message: 'no command named ad' },
+  { migration: 'ALTER TABLE jobs RENAME title TO name', message: 'removes or renames jobs.title' },
+])('a rollout that cannot work is refused: $message', ({ change = {}, migration = '', message }) => {
+  const rollout = { from: 1, to: 2, commands: {}, ...change }
+  const definition = { migrations: [createJobs, migration], commands: { add: () => 0 }, rollout }
+
+  expect(() => open(/* directory */ undefined, sqlite(definition as never))).toThrow(message)
+})
