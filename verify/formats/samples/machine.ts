@@ -1,6 +1,7 @@
 import { crc32, Malformed, type Disk, type Halt, type Ports } from '../../../packages/synod/src/core/index.ts'
 import { writeOperation, type Operation } from '../../../packages/synod/src/machine/index.ts'
-import { TablesSink, TablesSource } from '../../../packages/synod/src/machine/collections/table-snapshot.ts'
+import { TablesSource } from '../../../packages/synod/src/machine/collections/table-snapshot.ts'
+import { TablesSink } from '../../../packages/synod/src/machine/collections/tables-sink.ts'
 import { Tree } from '../../../packages/synod/src/machine/collections/tree.ts'
 import { readEntry } from '../../../packages/synod/src/machine/log/codec.ts'
 import type { Head } from '../../../packages/synod/src/machine/log/head.ts'

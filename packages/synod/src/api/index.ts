@@ -34,11 +34,11 @@ export { table } from '../machine/collections/table.ts'
 export type { Frozen, ReadonlyTable, ReadonlyTables, Table, TableDeclaration } from '../machine/collections/table.ts'
 export type { TableRange, Tables, TableSchema } from '../machine/collections/table.ts'
 export type { Declarations, ReadContext } from '../machine/handler-types.ts'
-export { reply, type AnswerOf, type EffectOf, type Machine, type Reply } from '../machine/machine.ts'
+export type { Machine } from '../machine/machine.ts'
+export { reply, type AnswerOf, type EffectOf, type Reply } from '../machine/reply.ts'
 export { StorageFailure } from '../machine/storage.ts'
+export type { ApplyContext, CommandContext } from '../machine/command-context.ts'
 export type {
-  ApplyContext,
-  CommandContext,
   DigestSource,
   StateDigest,
   Storage,
@@ -63,5 +63,5 @@ export { replicate } from '../replicate/replicate.ts'
 export type { ReplicatedMetrics } from '../replicate/monitoring/replicated-metrics.ts'
 export type { AddMemberOptions, MemberDetails, Replicated } from '../replicate/replicated.ts'
 export type { Emitted, SubscribeOptions } from '../replicate/streams/subscriptions.ts'
-export type { MemberTls as ReplicateTls, TlsFiles } from '../runtime/member-addresses.ts'
+export type { MemberTls as ReplicateTls, TlsFiles } from '../runtime/member-tls.ts'
 export * from './browser.ts'

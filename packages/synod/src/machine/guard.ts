@@ -1,5 +1,5 @@
 import type { Index } from '../core/index.ts'
-import type { Thrown } from './sessions.ts'
+import type { Thrown } from './outcome.ts'
 
 /** Where a command is in the log, and which version of the user's state machine runs it. */
 export interface Place {

@@ -8,9 +8,10 @@
  * @module
  */
 import { isPlainObject, Rejected } from '../core/index.ts'
-import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
+import type { MachineApi } from './api-types.ts'
+import type { Declarations, InputSchema } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
-import type { CommandContext } from './storage.ts'
+import type { CommandContext } from './command-context.ts'
 
 /** A declared command or query. */
 export interface Handler {

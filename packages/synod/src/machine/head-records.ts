@@ -19,7 +19,7 @@
 import { Malformed } from '../core/index.ts'
 import { checkedHead, headText, parseHead, type Head } from './log/head.ts'
 import type { MachineState } from './machine-state.ts'
-import type { Outcome } from './sessions.ts'
+import type { Outcome } from './outcome.ts'
 import { isNumber } from './stored-json.ts'
 import { isPageName } from './system/system-state.ts'
 import { decodeValue, encodeValue } from './values.ts'

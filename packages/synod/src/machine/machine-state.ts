@@ -24,7 +24,7 @@
  */
 import { present, type Index } from '../core/index.ts'
 import { Deduplicator } from './deduplicator.ts'
-import { addReport, type DigestSchedule } from './digests/digests.ts'
+import { addReport, type DigestSchedule } from './digests/digest-schedule.ts'
 import { extraSumsKeeperOf } from './digests/extra-sums.ts'
 import type { Place } from './guard.ts'
 import { handlersOf } from './handlers.ts'
@@ -35,12 +35,14 @@ import type { CallIdentity, CommandOperation, Operation } from './log/operations
 import type { Requested, RunOperation } from './log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
 import { recorderOf, type WriteRecorder } from './runs/write-recorder.ts'
-import { Sessions, type Outcome, type Thrown } from './sessions.ts'
+import type { Outcome, Thrown } from './outcome.ts'
+import { Sessions } from './sessions.ts'
 import { admit } from './signed/admission.ts'
 import { readCommandBatch } from './signed/batch.ts'
 import { SignedBatches } from './signed/signed-batches.ts'
 import type { CommandInputs, Entry, StateParts } from './state-parts.ts'
-import { StorageFailure, type CommandContext, type Storage } from './storage.ts'
+import type { CommandContext } from './command-context.ts'
+import { StorageFailure, type Storage } from './storage.ts'
 import { clockMax, systemLimits } from './system/limits.ts'
 import { parseOutcome } from './system/outcome-text.ts'
 import { commitRequests, Requests } from './system/requests.ts'
@@ -370,6 +372,8 @@ export class MachineState {
     return finalOutcome
   }
 
+  // Commands that every member runs
+
   /** Runs a command. `requests` holds changes to timers that take effect together with it. */
   private applyCommand(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
     if (!this.isSupported) throw this.parts.code.unsupported(this.version)
@@ -402,7 +406,8 @@ export class MachineState {
     if (!this.isSupported) throw code.unsupported(this.version)
 
     // A machine without a version has no time.
-    const transaction = this.beginTransaction(entry, this.version, this.version === 0 ? undefined : time, true)
+    const commandTime = this.version === 0 ? undefined : time
+    const transaction = this.beginTransaction(entry, this.version, commandTime)
     transaction.signer = signer
     this.inForce.command = usualCommandRules
 
@@ -413,10 +418,13 @@ export class MachineState {
     })
   }
 
+  // Commands that the leader has run
+
   /** Applies what a command did on the leader. The run is ignored unless the leader ran it on exactly this state. */
   private performRun(entry: Entry, run: RunOperation): void {
     if (run.basis !== this.stamp || run.version !== this.version) return
 
+    // The subject says whose command it was: a caller's or a timer's.
     const { subject } = run
     if (subject.type === 'call') this.performCallRun(entry, run, subject)
     else this.performTimerRun(entry, run, subject)
@@ -481,6 +489,8 @@ export class MachineState {
     this.parts.observer?.concluded?.(command, outcome)
   }
 
+  // Upgrades of the user's machine
+
   /**
    * Switches to a later version of the user's machine, whose state has the format `kind`.
    *
@@ -502,7 +512,7 @@ export class MachineState {
     const hasMigration = code.kinds.get(version) === kind
     if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
-    const transaction = this.beginTransaction(entry, version, time, true)
+    const transaction = this.beginTransaction(entry, version, time)
     const outcome = this.runUserCode(entry, transaction, (context) => {
       // After the check above, the migration can be missing only if it is known to fail.
       if (!hasMigration) throw new Error(`the migration to version ${version} has failed`)
@@ -528,7 +538,7 @@ export class MachineState {
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
     const entry = { index: 0, done: 0, inputs: undefined }
-    const transaction = this.beginTransaction(entry, version, time, true)
+    const transaction = this.beginTransaction(entry, version, time)
 
     const outcome = this.runUserCode(entry, transaction, (context) => this.storage.migrate(version, context))
     return outcome.type === 'thrown' ? outcome : undefined
@@ -550,12 +560,9 @@ export class MachineState {
     observer?.changed()
   }
 
-  private beginTransaction(
-    { index }: Entry,
-    version: number,
-    time: number | undefined,
-    isStrict: boolean,
-  ): Transaction {
+  // Running the user's code, for commands and migrations alike
+
+  private beginTransaction({ index }: Entry, version: number, time: number | undefined, isStrict = true): Transaction {
     // The time never goes backward, and a command without a time keeps the current one.
     const now = Math.max(this.clock, Math.min(time ?? 0, clockMax))
     return new Transaction(this, index, version, now, isStrict)
@@ -631,12 +638,19 @@ export class MachineState {
     const isChanged = this.storage.commit()
 
     this.clock = now
-    if (effects !== undefined) for (const effect of effects) this.effects.set(++this.lastEffect, effect)
+    if (effects !== undefined) {
+      for (const effect of effects) {
+        this.lastEffect++
+        this.effects.set(this.lastEffect, effect)
+      }
+    }
     if (requested !== undefined) commitRequests(this.system, requested, now)
 
     if (requested !== undefined && requested.events.length > 0) observer?.emitted?.()
     if (isChanged) observer?.changed()
   }
+
+  // Saving and restoring
 
   /**
    * Returns the "head", which is Synod's own part of a stored state. The caller chooses the sessions and effects in it.

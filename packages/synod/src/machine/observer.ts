@@ -1,6 +1,6 @@
 import type { Index, Rejected } from '../core/index.ts'
 import type { CallIdentity } from './log/operations.ts'
-import type { Outcome } from './sessions.ts'
+import type { Outcome } from './outcome.ts'
 
 /**
  * Tells the rest of `replicate()` what the replicated state machine has done. The methods are called while the member is

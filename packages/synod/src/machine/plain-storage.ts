@@ -1,27 +1,23 @@
 /**
- * The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. This file adapts it to
- * the `Storage` interface, through which a member drives every kind of machine. `PlainMachine` lists the versions of
- * the user's code, and `PlainStorage` holds one member's state.
- *
- * Version 0 is a machine that declares no version. Later versions are defined with `versioned`.
+ * The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. `PlainStorage` holds one
+ * member's state of such a machine, behind the `Storage` interface through which a member drives every kind of machine.
  *
  * @module
  */
 import { Malformed, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { contentOf } from './digests/content.ts'
-import { DigestWork } from './digests/digests.ts'
+import { DigestWork } from './digests/digest-work.ts'
 import { freeze } from './freeze.ts'
-import type { Handlers } from './handlers.ts'
-import { standaloneRules, type RulesInForce } from './log/levels.ts'
-import { Reply, type Machine } from './machine.ts'
+import type { RulesInForce } from './log/levels.ts'
+import type { Machine } from './machine.ts'
+import { Reply } from './reply.ts'
 import { PieceSink, PieceSource } from './pieces.ts'
-import { canonicalText, isPlainAfter, plainText } from './plain-value.ts'
-import { deferringErrors } from './snapshot.ts'
+import { isPlainAfter } from './plain-update.ts'
+import { canonicalText, plainText } from './plain-value.ts'
+import { deferringErrors } from './deferring-errors.ts'
 import { checkResult, checkSynchronous, seal, shapeOf, type Shape } from './state-checks.ts'
-import type { CommandContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
-
-/** The name under which stored data identifies the state of a plain machine. */
-export const plainKind = 'plain'
+import type { CommandContext } from './command-context.ts'
+import type { DigestSource, Storage } from './storage.ts'
 
 /** One version of a plain machine. */
 export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'apply'> {
@@ -33,79 +29,6 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
   apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown
   /** Converts the state of the previous version. Without it, the state stays as it is. */
   migrate?(state: unknown, context: CommandContext<unknown>): unknown
-}
-
-/** The versions of a machine whose state is an immutable value, oldest first. */
-export class PlainMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
-  readonly definitions: readonly Definition[]
-  readonly versions: readonly number[]
-  /** The named commands and queries of the newest version, if it declares those instead of `apply`. */
-  readonly handlers: Handlers | undefined
-
-  constructor(definitions: readonly Definition[], handlers?: Handlers) {
-    this.handlers = handlers
-    this.definitions = definitions
-    this.versions = definitions.map(({ version }) => version)
-  }
-
-  sourceOf(version: number): string {
-    return this.definitions.find((definition) => definition.version === version)?.source ?? ''
-  }
-
-  migrationOf(version: number): string | undefined {
-    return version === 0 ? undefined : this.definitions.find((definition) => definition.version === version)?.migration
-  }
-
-  kindOf(): string {
-    return plainKind
-  }
-
-  /** Outside a cluster there are no agreed `rules`, so `standaloneRules` apply. */
-  open({ checksum, rules = standaloneRules }: StorageOptions): PlainStorage {
-    return new PlainStorage(this.definitions, checksum, rules)
-  }
-}
-
-/** Any kind of machine that `replicate` accepts. */
-export type AnyMachine<State, Command, Result, Piece = unknown, Effect = never> =
-  | Machine<State, Command, Result, Piece>
-  | StorageMachine<State, Command, Result, Effect>
-
-/** Wraps a `Machine`, which is recognized by its `initial` method, as version 0. Returns any other kind as it is. */
-export function storageMachineOf(
-  machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
-): StorageMachine<unknown, unknown, unknown, unknown> {
-  return 'initial' in machine ? new PlainMachine([definitionOf(machine, 0)]) : machine
-}
-
-/** Describes a machine as one version. Its methods are bound, since it may be an instance of a class. */
-export function definitionOf(
-  machine: Omit<Definition, 'version' | 'source' | 'migration'>,
-  version: number,
-): Definition {
-  const apply = machine.apply.bind(machine)
-  return {
-    version,
-    source: sourceText(machine),
-    migration: migrationText(machine),
-    initial: machine.initial.bind(machine),
-    // The `apply` of version 0 takes no context, so it gets exactly two arguments. The types require three, which
-    // `Reflect.apply` avoids.
-    apply: version === 0 ? (state, command) => Reflect.apply(apply, undefined, [state, command]) : apply,
-    ...(machine.migrate && { migrate: machine.migrate.bind(machine) }),
-    ...(machine.snapshot && { snapshot: machine.snapshot.bind(machine) }),
-    ...(machine.restore && { restore: machine.restore.bind(machine) }),
-  }
-}
-
-/** Returns the text of a definition's `apply` and `migrate`. */
-export function sourceText({ apply, migrate }: { readonly apply: unknown; readonly migrate?: unknown }): string {
-  return `${String(apply)}\n${String(migrate)}`
-}
-
-/** Returns the text of a definition's `migrate`, whatever its indentation and line endings. */
-export function migrationText({ migrate }: { readonly migrate?: unknown }): string {
-  return String(migrate).replaceAll(/\s+/g, ' ')
 }
 
 /**
@@ -194,7 +117,10 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     // A JSON state is copied in both directions. For a lenient command, the copy is a state that is not frozen. For a
     // strict one, it is exactly what a member would have after restoring a snapshot: a field that is undefined is gone,
     // for example. So a member that has restarted and one that has not accept the same commands.
-    if (!this.hasSnapshotFormat) this.next = this.state = JSON.parse(JSON.stringify(this.state))
+    if (!this.hasSnapshotFormat) {
+      this.state = JSON.parse(JSON.stringify(this.state))
+      this.next = this.state
+    }
 
     if (isSealed) this.sealState(this.state)
   }

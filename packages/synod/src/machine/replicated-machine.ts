@@ -15,7 +15,7 @@
  *
  * @module
  */
-import { assert, Malformed, present, Rejected, Unknown, type Caller } from '../core/index.ts'
+import { assert, Malformed, present } from '../core/index.ts'
 import type {
   ApplyControl,
   Failure,
@@ -34,28 +34,22 @@ import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
 import { OwnDigests } from './digests/own-digests.ts'
 import { handlersOf } from './handlers.ts'
+import {
+  alreadyAppliedError,
+  failAll,
+  refusedError,
+  stoppedError,
+  unverifiedError,
+  type MachineContext,
+} from './machine-context.ts'
 import { OpenBackups } from './open-backups.ts'
 import { Speculation, type SpeculationParts } from './runs/speculation.ts'
 import { isRecordingStorage } from './runs/write-recorder.ts'
-import type { Outcome } from './sessions.ts'
-import { deferringErrors, MachineSink, MachineSnapshot } from './snapshot.ts'
+import { deferringErrors } from './deferring-errors.ts'
+import { MachineSink, MachineSnapshot } from './snapshot.ts'
 import type { Entry, StateParts } from './state-parts.ts'
 import { StorageFailure, type StorageFiles, type StorageProgress } from './storage.ts'
 import { SystemState } from './system/system-state.ts'
-
-/** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
-export interface MachineContext {
-  /** Who waits for a command. Synod's own operations have no caller, and are proposed ahead of the commands. */
-  readonly caller?: Caller
-  /**
-   * Called when the operation is applied. `outcome` is a command's outcome, or undefined if its session has expired.
-   * `session` is the newest session, which this operation may have opened.
-   */
-  applied(outcome: Outcome | undefined, session: number): void
-  /** Called when the state is recent enough for the linearizable read. */
-  readable(): void
-  failed(error: Failure): void
-}
 
 /** Checks the entries of a log that members may have forged. */
 export interface EntryFilter {
@@ -256,7 +250,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
     const { aroundStep } = this.parts
     // A step returns whether the entry is unfinished. While the storage is busy, the step performs nothing.
-    const step = (): boolean => this.checkStorageBusy(control) || this.performOperations(entry, control)
+    const step = (): boolean => {
+      if (this.checkStorageBusy(control)) return true
+      return this.performOperations(entry, control)
+    }
     const wrappedStep = aroundStep === undefined ? step : () => aroundStep(step)
     const isUnfinished = this.haltOnFailure(wrappedStep) === true
     this.parts.observer?.applied?.()
@@ -520,20 +517,6 @@ function checkStorage({ code, options }: MachineParts, storage: MachineState['st
     throw new TypeError("`execution: 'leader'` needs the storage of `sqlite` or `collections`, without a wrapper")
 }
 
-// The errors for callers. After `Unknown`, the command may or may not have been applied. After `Rejected`, it was not.
-const stoppedError = (): Failure => new Unknown('this member has stopped', { code: 'stopping' })
-const alreadyAppliedError = (): Failure =>
-  new Unknown('the command was applied before this member’s state was replaced', { code: 'timeout' })
-const unverifiedError = (): Failure =>
-  new Unknown(
-    'the command may have been applied: this member no longer knows its outcome, or a faulty member has used the client’s ID',
-    { code: 'forgotten' },
-  )
-const refusedError = (): Failure =>
-  new Rejected('this member has too many sessions, or another member does not support its operation', {
-    code: 'overloaded',
-  })
-
 /** Turns `Malformed` into a `StorageFailure`, which halts the member. */
 function treatMalformedAsCorrupt<Value>(read: () => Value): Value {
   try {
@@ -541,12 +524,6 @@ function treatMalformedAsCorrupt<Value>(read: () => Value): Value {
   } catch (error) {
     throw error instanceof Malformed ? new StorageFailure(error.message, { code: 'corrupt', cause: error }) : error
   }
-}
-
-/** Fails the callers of operations that will not be performed. Returns false, which means that no step is left. */
-function failAll(contexts: InEntry['contexts'], failure: () => Failure): false {
-  for (const context of contexts ?? []) context.failed(failure())
-  return false
 }
 
 /** Members validate what they put in the log, so an unreadable operation must come from another release of Synod. */

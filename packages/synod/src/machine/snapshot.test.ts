@@ -13,19 +13,31 @@ const head =
 function restore(text: string): unknown {
   let restored: unknown
   // The sink passes the head to its first callback, which returns the sink for the rest of the snapshot.
+  const onHead = (parsedHead: unknown): PieceSink =>
+    new PieceSink(() => {
+      restored = parsedHead
+    })
   const ignorePage = (): void => undefined
-  const sink = new MachineSink((parsedHead) => new PieceSink(() => (restored = parsedHead)), ignorePage)
+  const sink = new MachineSink(onHead, ignorePage)
 
-  // The head follows its length as a u32, and a length of 0 ends the state.
-  sink.write(Uint8Array.of(text.length, 0, 0, 0, ...encodeUtf8(text), 0, 0, 0, 0))
+  // Lengths are little-endian u32s. The head follows its length, and a length of 0 ends the state.
+  const headLength = [text.length, 0, 0, 0]
+  const endMarker = [0, 0, 0, 0]
+  sink.write(Uint8Array.of(...headLength, ...encodeUtf8(text), ...endMarker))
   sink.finish()
   return restored
 }
 
-test.for(['"commands":8', '[[7', '"next":9'])('a head whose number after %s overflows is rejected', (field) => {
+test('a valid head is parsed, with a cluster level in place of its format number `v`', () => {
+  expect(restore(head)).toEqual({ ...JSON.parse(head), v: undefined, level: 0 })
+})
+
+test.for([
+  { what: 'command count', field: '"commands":8' },
+  { what: 'effect number', field: '[[7' },
+  { what: 'next digest', field: '"next":9' },
+])('a head whose $what overflows is rejected', ({ field }) => {
   const overflowing = head.replace(field, `${field}e999`)
 
-  // The intact head is accepted. The parsed head has no format number `v`, but a `level`, which is 0 for this format.
-  expect(restore(head)).toEqual({ ...JSON.parse(head), v: undefined, level: 0 })
   expect(() => restore(overflowing)).toThrow('invalid head')
 })

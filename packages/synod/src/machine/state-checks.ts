@@ -7,8 +7,9 @@
  *
  * @module
  */
-import { Reply } from './machine.ts'
-import { isPlainAfter, NotPlain, plainText } from './plain-value.ts'
+import { Reply } from './reply.ts'
+import { isPlainAfter } from './plain-update.ts'
+import { NotPlain, plainText } from './plain-value.ts'
 
 /** The outline of an initial state: the names of its fields, `array`, or undefined if it is a primitive value. */
 export type Shape = readonly string[] | 'array' | undefined

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { crc32, encodeUtf8 } from '../core/index.ts'
 import { freeze } from './freeze.ts'
-import { reply } from './machine.ts'
+import { reply } from './reply.ts'
 import { plainText } from './plain-value.ts'
 import { checkResult, seal } from './state-checks.ts'
 import { storedOutcomes } from './stored-outcomes.ts'
@@ -28,14 +28,30 @@ const values = [undefined, -0, Number.NaN, 1n, Symbol('s'), /x/, [].values(), cy
 /** Mistaken results of `apply`: nothing, a promise, and a reply with swapped arguments. */
 const results = [undefined, (async () => [])(), reply(1, [])]
 
-test.each<[string, number, string[]]>([
-  ['effects under PBFT', 0x731af337, [storedOutcomes.noEffects]],
-  ['the majority’s rejection', 0xbb0bc90a, [storedOutcomes.rejectedByMajority]],
-  ['states', 0x38a07df7, values.map((value) => errorOf(() => plainText([value], 'state')))],
-  ['strict states', 0x82e9745a, values.map((value) => errorOf(() => seal({ value }, undefined)))],
-  ['results and effects', 0x85cb0294, values.map((value) => errorOf(() => checkValue([value], 'result')))],
-  ['mistakes in `apply`', 0xf7cfb4d2, results.map((result) => errorOf(() => checkResult(result, [], 'array')))],
-  ['frozen maps', 0x4b525b52, [errorOf(() => freeze(new Map()).clear())]],
-])('the stored errors for %s are unchanged', (_, releasedChecksum, texts) => {
+test.each([
+  { what: 'effects under PBFT', releasedChecksum: 0x731af337, texts: [storedOutcomes.noEffects] },
+  { what: 'the majority’s rejection', releasedChecksum: 0xbb0bc90a, texts: [storedOutcomes.rejectedByMajority] },
+  {
+    what: 'states',
+    releasedChecksum: 0x38a07df7,
+    texts: values.map((value) => errorOf(() => plainText([value], 'state'))),
+  },
+  {
+    what: 'strict states',
+    releasedChecksum: 0x82e9745a,
+    texts: values.map((value) => errorOf(() => seal({ value }, undefined))),
+  },
+  {
+    what: 'results and effects',
+    releasedChecksum: 0x85cb0294,
+    texts: values.map((value) => errorOf(() => checkValue([value], 'result'))),
+  },
+  {
+    what: 'mistakes in `apply`',
+    releasedChecksum: 0xf7cfb4d2,
+    texts: results.map((result) => errorOf(() => checkResult(result, [], 'array'))),
+  },
+  { what: 'frozen maps', releasedChecksum: 0x4b525b52, texts: [errorOf(() => freeze(new Map()).clear())] },
+])('the stored errors for $what are unchanged', ({ releasedChecksum, texts }) => {
   expect(crc32(encodeUtf8(texts.join('\n')))).toBe(releasedChecksum)
 })

@@ -9,21 +9,29 @@ import { rejectionOf, thrownOf } from './thrown.ts'
 const withFields = (fields: object, cause?: unknown): Error => Object.assign(new Error('no', { cause }), fields)
 const detailOf = (error: unknown): unknown => rejectionOf(thrownOf(error)).detail
 
-// Each case has a row of (id, name, n, parent), the kind of constraint that it violates, and that constraint's name.
+function errorOf(db: DatabaseSync, sql: string): Error {
+  try {
+    db.exec(sql)
+  } catch (error) {
+    return error as Error
+  }
+  throw new Error(`the statement has succeeded: ${sql}`)
+}
+
+// A `row` has the columns (id, name, n, parent).
 test.each([
-  ['(1, 2, 1, NULL)', 'PRIMARYKEY', 't.id'],
-  ['(2, 1, 1, NULL)', 'UNIQUE', 't.name'],
-  ['(2, NULL, 1, NULL)', 'NOTNULL', 't.name'],
-  ['(2, 2, 0, NULL)', 'CHECK', 'positive'],
-  ['(2, 2, 1, 9)', 'FOREIGNKEY', undefined],
-  ["(2, 'x', 1, NULL)", 'DATATYPE', undefined],
-])('the row %s violates SQLITE_CONSTRAINT_%s, also inside an error of Drizzle', async (row, kind, constraint) => {
+  { row: '(1, 2, 1, NULL)', kind: 'PRIMARYKEY', constraint: 't.id' },
+  { row: '(2, 1, 1, NULL)', kind: 'UNIQUE', constraint: 't.name' },
+  { row: '(2, NULL, 1, NULL)', kind: 'NOTNULL', constraint: 't.name' },
+  { row: '(2, 2, 0, NULL)', kind: 'CHECK', constraint: 'positive' },
+  { row: '(2, 2, 1, 9)', kind: 'FOREIGNKEY', constraint: undefined },
+  { row: "(2, 'x', 1, NULL)", kind: 'DATATYPE', constraint: undefined },
+])('the row $row violates a $kind constraint, also inside an error of Drizzle', ({ row, kind, constraint }) => {
   using db = new DatabaseSync(':memory:')
   db.exec(`CREATE TABLE t (id INTEGER PRIMARY KEY, name INT NOT NULL UNIQUE, n INT CONSTRAINT positive CHECK (n > 0),
     parent INT REFERENCES t) STRICT; INSERT INTO t VALUES (1, 1, 1, NULL)`)
 
-  const insert = async (): Promise<void> => db.exec(`INSERT INTO t VALUES ${row}`)
-  const error = (await insert().catch((thrown: unknown) => thrown)) as Error
+  const error = errorOf(db, `INSERT INTO t VALUES ${row}`)
 
   const expected = {
     code: 'thrown',
@@ -35,16 +43,17 @@ test.each([
 })
 
 test.each([
-  ['DELETE FROM rooms', 'FOREIGNKEY'],
-  ['DELETE FROM bookings', 'TRIGGER'],
-])('RESTRICT is distinguished from a trigger: %s violates SQLITE_CONSTRAINT_%s', async (sql, kind) => {
+  { sql: 'DELETE FROM rooms', kind: 'FOREIGNKEY' },
+  { sql: 'DELETE FROM bookings', kind: 'TRIGGER' },
+])('RESTRICT is distinguished from a trigger: $sql violates a $kind constraint', ({ sql, kind }) => {
   using db = new DatabaseSync(':memory:')
   db.exec(`CREATE TABLE rooms (id INTEGER PRIMARY KEY); CREATE TABLE bookings (room REFERENCES rooms ON DELETE RESTRICT);
     CREATE TRIGGER keep BEFORE DELETE ON bookings BEGIN SELECT RAISE(ABORT, 'no'); END;
     INSERT INTO rooms VALUES (1); INSERT INTO bookings VALUES (1)`)
 
-  const run = async (): Promise<void> => db.exec(sql)
-  expect(await run().catch(detailOf)).toEqual({ code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}` })
+  const error = errorOf(db, sql)
+
+  expect(detailOf(error)).toEqual({ code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}` })
 })
 
 test('the code of the outermost error wins over that of its cause', () => {

@@ -7,7 +7,8 @@
  * @module
  */
 import { isError, Rejected } from '../core/index.ts'
-import type { Thrown } from './sessions.ts'
+import type { Thrown } from './outcome.ts'
+import { constraintIn, type Details } from './sqlite-constraints.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
 
 /** How many causes of an error are searched for a code. There must be a limit, because the chain may be circular. */
@@ -15,20 +16,6 @@ const causesMax = 8
 const codeLengthMax = 256
 const dataLengthMax = 16 * 1024
 const omissionNote = " (the error's code or data is omitted, because it is too long or cannot be encoded)"
-
-/** The low byte of SQLite's result code for a violated constraint. The next byte says which kind. */
-const sqliteConstraint = 19
-/**
- * The kinds of constraint, in the order of SQLite's numbers for them, which begin at 1. Node.js reports only the
- * number.
- */
-const constraintKinds =
-  'CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE'.split(' ')
-
-interface Details {
-  readonly code?: unknown
-  readonly data?: unknown
-}
 
 /**
  * Describes an error by its name and message alone. The first releases store no more than that, so this is used for as
@@ -122,21 +109,4 @@ function detailsIn(error: unknown, depth = 0): Details {
 
   // A code of null counts as absent.
   return { code: code ?? undefined, data }
-}
-
-/** Returns the kind and the name of the constraint, if this error of SQLite is about one. */
-function constraintIn(error: { readonly errcode?: unknown; readonly message?: unknown }): Details | undefined {
-  const { errcode, message } = error
-  if (typeof errcode !== 'number' || (errcode & 0xff) !== sqliteConstraint) return undefined
-
-  // SQLite reports a violated foreign key with ON DELETE RESTRICT under the number for triggers, so go by the message.
-  const kindNumber = errcode >> 8
-  const kind = message === 'FOREIGN KEY constraint failed' ? 'FOREIGNKEY' : constraintKinds[kindNumber - 1]
-
-  // For example, "UNIQUE constraint failed: users.email" gives "users.email".
-  const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]
-  return {
-    code: kind === undefined ? 'SQLITE_CONSTRAINT' : `SQLITE_CONSTRAINT_${kind}`,
-    data: constraint === undefined ? undefined : { constraint },
-  }
 }

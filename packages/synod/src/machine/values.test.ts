@@ -3,6 +3,9 @@ import { Malformed } from '../core/index.ts'
 import { checkValue, decodeValue, encodeValue, isShortValue } from './values.ts'
 
 // A plain value is one that JSON can carry. A rich value also has a Map, Set, Date, BigInt or Uint8Array.
+//
+// The text of a rich value begins with `~`, and each of its arrays with a letter for the type: a for an array, b for
+// bytes, d for a Date, m for a Map, n for a BigInt, and s for a Set.
 
 /** Wraps `inner` in this many arrays. */
 const nested = (depth: number, inner: unknown): unknown => (depth === 0 ? inner : [nested(depth - 1, inner)])
@@ -52,12 +55,21 @@ test('a value that passes the check can be encoded inside the head of a snapshot
   const value = nested(1000, 1n)
   checkValue(value, 'value')
 
-  expect(() => decodeValue(encodeValue(nested(8, value), 'head'))).not.toThrow()
+  // The head wraps a stored value in a few more levels.
+  const head = nested(8, value)
+  expect(() => decodeValue(encodeValue(head, 'head'))).not.toThrow()
 })
 
-// A rich text begins with `~`, and each of its arrays with a letter for the type: a for an array, b for bytes, d for a
-// Date, m for a Map, and n for a BigInt.
-test.each(['', '~', '~[]', '~["m",1]', '~["d",1e20]', '~["n",""]', '~["n","0x1"]', '~["b","A"]', '~["a",1e999]'])(
-  'decoding rejects %j',
-  (text) => expect(() => decodeValue(text)).toThrow(Malformed),
-)
+test.each([
+  { what: 'an empty text', text: '' },
+  { what: 'a marker without a value', text: '~' },
+  { what: 'an array without a type', text: '~[]' },
+  { what: 'a Map key without a value', text: '~["m",1]' },
+  { what: 'a Date out of range', text: '~["d",1e20]' },
+  { what: 'a BigInt without digits', text: '~["n",""]' },
+  { what: 'a hexadecimal BigInt', text: '~["n","0x1"]' },
+  { what: 'invalid base64', text: '~["b","A"]' },
+  { what: 'a number that overflows', text: '~["a",1e999]' },
+])('decoding rejects $what', ({ text }) => {
+  expect(() => decodeValue(text)).toThrow(Malformed)
+})

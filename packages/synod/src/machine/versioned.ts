@@ -1,10 +1,14 @@
 import { isDirectInstance } from '../core/index.ts'
-import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from './handler-types.ts'
-import type { HandlersFor, InputSchemas, MachineApi, None } from './handler-types.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn } from './api-types.ts'
+import type { Declarations } from './handler-types.ts'
+import type { MachineApi } from './api-types.ts'
+import type { HandlersFor, InputSchemas, None } from './handler-types.ts'
 import { declaredIn, type GivenDeclarations, type Handlers } from './handlers.ts'
-import type { AnswerOf, EffectOf, Machine, Reply } from './machine.ts'
-import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain-storage.ts'
-import type { CommandContext, StorageMachine } from './storage.ts'
+import type { Machine } from './machine.ts'
+import type { AnswerOf, EffectOf, Reply } from './reply.ts'
+import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain-machine.ts'
+import type { CommandContext } from './command-context.ts'
+import type { StorageMachine } from './storage.ts'
 
 /**
  * The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. `Piece`

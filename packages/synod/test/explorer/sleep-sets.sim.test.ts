@@ -3,7 +3,7 @@ import { catalogue, search, searchWithSleepSets, type Explorable, type SearchRep
 import { explorableBenOr } from '../../src/lab/ben-or/ben-or-model.ts'
 import { explorableChandraToueg } from '../../src/lab/chandra-toueg/chandra-toueg-model.ts'
 import { explorablePaxos } from '../../src/lab/paxos/paxos-model.ts'
-import { explorableRaft } from '../../src/lab/raft/raft-model.ts'
+import { explorableRaft } from '../../src/lab/raft/explorable-raft.ts'
 
 // Sleep sets prune transitions that only reorder independent events, so they must not change the states reached.
 // Goal: a search with sleep sets misses nothing. Method: search each actor model with small bounds that make events

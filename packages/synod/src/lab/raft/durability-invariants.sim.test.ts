@@ -12,7 +12,7 @@ const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 6000, without: 'all
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
 /** Runs a plan with these faults, and calls `damage` with b's disk at 3200 ms. If `crash` is among them, b is down. */
-function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
+function runWithDamage(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
   const subject: typeof raftSubject = {
     ...raftSubject,
     play(plan, stage) {
@@ -25,13 +25,15 @@ function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outco
 
 const journal = 'journal-0000000001'
 
+/** Each journal record begins with the magic bytes SYNR, and has the length of its payload as a u32 at this offset. */
+const payloadLengthOffset = 12
+
 /** Returns an offset near the end of b's journal, in a record with entries that later records do not replace. */
 function nearEndOf(disk: VirtualDisk): number {
-  const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
-  // Each record begins with the magic bytes SYNR, and has the length of its payload in the four bytes at offset 12.
-  const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
+  const bytes = Buffer.from(present(disk.files.get(journal), 'b has a journal').bytes)
+  const recordStarts = [...bytes.toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
   // Skip the records without a payload, which hold no entries.
-  const withPayload = records.filter((at) => text.slice(at + 12, at + 16) !== '\0\0\0\0')
+  const withPayload = recordStarts.filter((start) => bytes.readUInt32LE(start + payloadLengthOffset) > 0)
 
   const thirdFromLast = present(withPayload.at(-3), 'b has written records')
   const offsetInRecord = 60
@@ -39,22 +41,24 @@ function nearEndOf(disk: VirtualDisk): number {
 }
 
 /** Corrupts a record without marking the disk as damaged, which imitates a bug in the journal. */
-function spoil(disk: VirtualDisk): void {
+function corruptSilently(disk: VirtualDisk): void {
   const bytes = present(disk.files.get(journal), 'b has a journal').bytes
   const at = nearEndOf(disk)
   bytes[at] = (bytes[at] ?? 0) ^ 0xff
 }
 
 test('a hole on a disk that was never damaged is a violation', () => {
-  expect(run([crash], spoil).violation).toMatchObject({
+  const { violation } = runWithDamage([crash], corruptSilently)
+
+  expect(violation).toMatchObject({
     invariant: 'no hole on a disk that was never damaged',
     message: 'b found a hole in its log, although its disk was never damaged',
   })
 })
 
 test('a hole on a damaged disk is allowed', () => {
-  // Unlike `spoil`, `corrupt` marks the disk as damaged.
-  const { violation, reached } = run([crash], (disk) => disk.corrupt(journal, nearEndOf(disk)))
+  // `corrupt` marks the disk as damaged. `reached` lists the coverage goals that occurred in the run.
+  const { violation, reached } = runWithDamage([crash], (disk) => disk.corrupt(journal, nearEndOf(disk)))
 
   expect(violation).toBeUndefined()
   expect(reached).toContain('a hole was found in a log')
@@ -88,7 +92,9 @@ test("a fault on another member's disk does not excuse a halt", () => {
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
   }
 
-  expect(run([elsewhere], fail).violation).toMatchObject({
+  const { violation } = runWithDamage([elsewhere], fail)
+
+  expect(violation).toMatchObject({
     invariant: 'no halt without a cause',
     message: expect.stringMatching(/^b stopped by itself: .*it is gone/),
   })
@@ -106,7 +112,7 @@ test('a member may halt on a bad block that an earlier write should have repaire
     }
   }
 
-  const { violation } = run([crash], refuse)
+  const { violation } = runWithDamage([crash], refuse)
 
   expect(hasSyncFailed).toBe(true)
   expect(violation).toBeUndefined()

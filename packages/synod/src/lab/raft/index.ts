@@ -3,10 +3,10 @@ import { judgeHistory } from '../log-engine/checks/judge-history.ts'
 import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
-import { explorableRaft } from './raft-model.ts'
+import { explorableRaft } from './explorable-raft.ts'
 import { raftJudgedBy } from './raft-subject.ts'
 
-export { explorableRaft } from './raft-model.ts'
+export { explorableRaft } from './explorable-raft.ts'
 export { raftJudgedBy } from './raft-subject.ts'
 
 /** Raft for the simulator, with the linearizability checker and all clients. */

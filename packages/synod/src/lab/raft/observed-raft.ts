@@ -29,7 +29,7 @@ export class ObservedRaft
   private readonly options: RaftOptions
   /** Remembers the state at the previous call of `changed`, in order to compare with it. */
   private readonly lastSeen = new WatchedStateChanges()
-  /** The base class counts the changes to `durable` in `diskChanges`. This is the count at the last `changed`. */
+  /** The base class counts the changes to `durable` in `diskChanges`. This is that count at the last `changed`, or -1. */
   private diskChangesSeen = -1
 
   constructor(id: NodeId, options: RaftOptions) {

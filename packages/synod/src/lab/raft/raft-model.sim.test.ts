@@ -8,7 +8,8 @@ import {
   type RaftEnvironment,
 } from '../../protocols/raft/index.ts'
 import { beginnings } from './raft-beginnings.ts'
-import { plainRaft, raftModel, type RaftBounds } from './raft-model.ts'
+import { plainRaft, type RaftBounds } from './raft-bounds.ts'
+import { raftModel } from './raft-model.ts'
 import type { AsksReads, EnginePast } from '../log-engine/model/engine-past.ts'
 import {
   expectSoundPruning,
@@ -30,16 +31,17 @@ type Model = System<Raft, Env, EnginePast>
  */
 const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
 
-/**
- * Each instance covers a different part of the protocol. `change` selects a membership change: 1 removes the last
- * server, and 2 the first.
- */
+// The values of the bound `change`, which selects a membership change.
+const removeLastServer = 1
+const removeFirstServer = 2
+
+/** Each instance covers a different part of the protocol. */
 const instances: readonly Partial<RaftBounds>[] = [
   { servers: 2, rounds: 2, elections: 2, preVote: true, checkQuorum: true },
   { servers: 2, rounds: 2, elections: 2, reads: 1 },
   { elections: 2, crashes: 1 },
-  { servers: 2, elections: 1, proposals: 1, change: 1, snapshots: 1 },
-  { elections: 1, change: 2 },
+  { servers: 2, elections: 1, proposals: 1, change: removeLastServer, snapshots: 1 },
+  { elections: 1, change: removeFirstServer },
   { elections: 2, lateDisk: true },
   { servers: 2, terms: 2, proposals: 1, elections: 2, crashes: 1, lateDisk: true },
   { elections: 2, duplicates: 1 },
@@ -61,25 +63,29 @@ describe('an exhaustive search', () => {
 
 // A prefix is a scripted run after which the search starts. `beginnings` lists them, and the bound `begin` selects one,
 // counting from 1. Those after the ninth need their own bounds, and are covered by the rows of verify/state-counts.md.
-test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
-  'each predefined prefix can be replayed, and violates no property: %s',
-  (_, begin) => {
-    const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
-    // Prefix 5 has delayed syncs, and prefix 6 has five servers.
-    const space = new ActorSpace(raftModel({ ...small, ...roomy, servers: begin === 6 ? 5 : 3, lateDisk: begin === 5 }))
+const prefixes = beginnings.slice(0, 9).map(({ what }, i) => ({ what, begin: i + 1 }))
+const prefixWithDelayedSyncs = 5
+const prefixWithFiveServers = 6
 
-    const report = search(space, { maxStates: 1000 })
+test.each(prefixes)('each predefined prefix can be replayed, and violates no property: $what', ({ begin }) => {
+  const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: removeFirstServer, snapshots: 2 }
+  const servers = begin === prefixWithFiveServers ? 5 : 3
+  const lateDisk = begin === prefixWithDelayedSyncs
+  const space = new ActorSpace(modelOf({ ...roomy, begin, servers, lateDisk }))
 
-    expect(firstViolation(report)).toBe(undefined)
-    // The search tells the user that it began with a prefix.
-    expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
-  },
-)
+  const report = search(space, { maxStates: 1000 })
+
+  expect(firstViolation(report)).toBe(undefined)
+  // The search tells the user that it began with a prefix.
+  expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
+})
 
 test('entries committed before a removal are checked against the previous membership', () => {
-  const space = new ActorSpace(raftModel({ ...small, elections: 1, proposals: 1, change: 1 }))
+  const space = new ActorSpace(modelOf({ elections: 1, proposals: 1, change: removeLastServer }))
 
-  expect(firstViolation(search(space, { maxStates: 45_000 }))).toBe(undefined)
+  const report = search(space, { maxStates: 45_000 })
+
+  expect(firstViolation(report)).toBe(undefined)
 })
 
 test('symmetry reduction gives the same findings with fewer states', () => {

@@ -1,5 +1,5 @@
 import { simpleMembership, type NodeId } from '../../core/index.ts'
-import { ActorSpace, describeModel, integer, toggle, type Explorable, type System } from '../../explorer/index.ts'
+import type { System } from '../../explorer/index.ts'
 import {
   defaultRaftOptions,
   isIrrelevant,
@@ -12,72 +12,13 @@ import {
 } from '../../protocols/raft/index.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './raft-beginnings.ts'
-import { raftInputs, type RaftInputs } from './raft-inputs.ts'
-import {
-  changeBound,
-  featureBounds,
-  damageOf,
-  entriesText,
-  isWithinEntries,
-  withLinks,
-  type EngineFeatures,
-} from '../log-engine/model/engine-bounds.ts'
+import { raftInputs } from './raft-inputs.ts'
+import { damageOf, entriesText, isWithinEntries, withLinks } from '../log-engine/model/engine-bounds.ts'
 import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
-import { majorityOverruled, raftProperties, raftSteps } from './raft-properties.ts'
-
-/** The limits within which the model checker explores Raft. */
-export interface RaftBounds extends RaftInputs, EngineFeatures {
-  readonly servers: number
-  /** The highest term. */
-  readonly terms: number
-  /** Rounds of heartbeats or reads per leader. Appending its first entry counts as one. */
-  readonly rounds: number
-  /** The total number of crashes. */
-  readonly crashes: number
-  /** The number of deliveries that may leave a duplicate in flight. */
-  readonly duplicates: number
-  /** The total number of election timeouts on all servers. */
-  readonly elections: number
-  /** If true, a candidate first asks whether it could win, before it starts a term. */
-  readonly preVote: boolean
-  /** If true, a leader steps down when it no longer hears from a quorum. */
-  readonly checkQuorum: boolean
-  /** If true, a sync is a separate event. Otherwise records are durable immediately. */
-  readonly lateDisk: boolean
-  /** Merges states that differ only in server names. */
-  readonly symmetric: boolean
-  /** The number of entries in a snapshot that all servers start with. */
-  readonly behind: number
-  /** Sends at most one entry per message. */
-  readonly oneEntry: boolean
-  /** Also delivers messages that can no longer have an effect. */
-  readonly dead: boolean
-  /** Selects the scripted run in `beginnings` that precedes the search, counting from 1, or 0 for none. */
-  readonly begin: number
-  /**
-   * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
-   * of earlier releases do this, and may run in one cluster with today's.
-   */
-  readonly oldRejections?: boolean
-}
-
-/** The defaults of most searches. */
-export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elections' | 'proposals'> = {
-  crashes: 0,
-  duplicates: 0,
-  reads: 0,
-  change: 0,
-  snapshots: 0,
-  preVote: false,
-  checkQuorum: false,
-  lateDisk: false,
-  symmetric: false,
-  behind: 0,
-  oneEntry: false,
-  dead: false,
-  begin: 0,
-}
+import type { RaftBounds } from './raft-bounds.ts'
+import { majorityOverruled, raftProperties } from './raft-properties.ts'
+import { raftSteps } from './step-properties.ts'
 
 /**
  * The scenario of Figure 8 in the Raft paper takes this many terms. The goal of reaching it (`majorityOverruled`) is
@@ -92,6 +33,7 @@ const figure8Terms = 4
 export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & AsksReads, EnginePast> {
   const nodes = nodeNames(bounds.servers)
   const { preVote, checkQuorum, terms, rounds, elections, crashes, duplicates, lateDisk, symmetric } = bounds
+  // A message always has room for one entry, however low the limit.
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
 
@@ -193,38 +135,3 @@ function bootstrap(raft: Raft, nodes: readonly string[], behind: number): Durabl
     },
   ]
 }
-
-/** The model for `synod explore`. */
-export const explorableRaft: Explorable = describeModel({
-  name: 'raft',
-  description: "Raft, as Synod's servers run it",
-  bounds: {
-    servers: integer('Number of servers', 3, 1, 5),
-    terms: integer('Highest term', 1, 1, 9),
-    rounds: integer('Rounds of heartbeats or reads per leader; appending its first entry counts as one', 1, 1, 9),
-    elections: integer('Total number of election timeouts', 2, 1, 15),
-    proposals: integer('Number of commands, each proposed once', 1, 0, 8),
-    reads: integer('Number of reads, each requested once', 0, 0, 4),
-    change: changeBound,
-    snapshots: integer('Total number of snapshots', 0, 0, 4),
-    crashes: integer('Total number of crashes', 0, 0, 15),
-    duplicates: integer('Number of messages that may arrive twice', 0, 0, 15),
-    preVote: toggle('1: enable Pre-Vote'),
-    checkQuorum: toggle('1: a leader without a quorum steps down'),
-    symmetry: toggle('1: merge states that differ only in server names'),
-    lateDisk: toggle('1: disk syncs may complete late or never'),
-    behind: integer('Number of entries in a snapshot that all servers start with', 0, 0, 99),
-    oneEntry: toggle('1: send at most one entry per message'),
-    dead: toggle('1: also deliver messages that can no longer have an effect'),
-    begin: integer(
-      'Start after a predefined run from lab/raft/raft-beginnings.ts; 0: from the initial state',
-      0,
-      0,
-      beginnings.length,
-    ),
-    transfers: integer('Number of leadership transfer requests', 0, 0, 4),
-    ...featureBounds,
-    oldRejections: toggle("1: reject an earlier term's request with its round, as earlier releases do"),
-  },
-  space: ({ symmetry, ...bounds }) => new ActorSpace(raftModel({ ...bounds, symmetric: symmetry })),
-})

@@ -19,7 +19,8 @@ import type { StoreMember, StoreSettings, TestedEngine } from '../log-engine/tes
 import { commitsOwnTerm } from './commit-invariant.ts'
 import { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
-import { membershipSituations, raftSituations } from './situations.ts'
+import { membershipSituations } from './membership-situations.ts'
+import { raftSituations } from './situations.ts'
 
 // Raft as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
 

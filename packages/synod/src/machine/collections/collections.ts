@@ -2,21 +2,25 @@
  * `collections()`, with which a user defines a state machine whose state is a set of ordered in-memory tables. This
  * file validates the definition and links it to its earlier versions. table-storage.ts holds the data.
  *
- * A machine keeps all its versions, because a member may have to replay old commands with old code. The earliest
+ * A `TablesMachine` keeps all versions, because a member may have to replay old commands with old code. The earliest
  * versions may be _plain_: their state is one immutable value instead of tables.
  *
  * @module
  */
-import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn, ExecutionOption } from '../handler-types.ts'
-import type { HandlersFor, InputSchemas, MachineApi, None } from '../handler-types.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn } from '../api-types.ts'
+import type { Declarations, ExecutionOption } from '../handler-types.ts'
+import type { MachineApi } from '../api-types.ts'
+import type { HandlersFor, InputSchemas, None } from '../handler-types.ts'
 import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
-import type { AnswerOf, EffectOf, Machine } from '../machine.ts'
-import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-storage.ts'
-import type { CommandContext, Storage, StorageMachine, StorageOptions } from '../storage.ts'
+import type { Machine } from '../machine.ts'
+import type { AnswerOf, EffectOf } from '../reply.ts'
+import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-machine.ts'
+import type { CommandContext } from '../command-context.ts'
+import type { StorageMachine } from '../storage.ts'
 import type { Synchronous } from '../state-checks.ts'
-import { ConvertingStorage } from './converting-storage.ts'
 import type { ReadonlyTables, Tables, TableSchema } from './table.ts'
-import { TableStorage, type TablesDefinition } from './table-storage.ts'
+import type { TablesDefinition } from './table-storage.ts'
+import { TablesMachine, type TablesVersion } from './tables-machine.ts'
 
 /** The third argument of `collections`, for a rolling upgrade. */
 export interface CollectionsOptions<Schema extends TableSchema, OldState, OldResult, OldEffect> {
@@ -39,60 +43,7 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
 
-/** One version of the machine that has tables, with the user's functions and the texts of those functions. */
-type TablesVersion = TablesDefinition & {
-  /** The text of the user's code. A member compares it to notice that the code has changed. */
-  readonly source: string
-}
 type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
-
-/** The result of `collections`: all versions of the machine, oldest first. */
-class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
-  /** The numbers of all versions: first the plain ones, and then those with tables. */
-  readonly versions: readonly number[]
-  /** The plain versions. There may be none. */
-  readonly plain: PlainMachine
-  readonly tablesVersions: readonly TablesVersion[]
-  /** The declared commands and queries of the newest version. Undefined if it has an `apply` function instead. */
-  readonly handlers: Handlers | undefined
-
-  constructor(plain: PlainMachine, tablesVersions: readonly TablesVersion[], handlers: Handlers | undefined) {
-    this.handlers = handlers
-    this.plain = plain
-    this.tablesVersions = tablesVersions
-    this.versions = [...plain.versions, ...tablesVersions.map(({ version }) => version)]
-  }
-
-  /** Returns the text of this version's code. */
-  sourceOf(version: number): string {
-    const found = this.findTablesVersion(version)
-    return found === undefined ? this.plain.sourceOf(version) : found.source
-  }
-
-  /** Returns the text of this version's `migrate`. */
-  migrationOf(version: number): string | undefined {
-    return this.findTablesVersion(version)?.migration ?? this.plain.migrationOf(version)
-  }
-
-  /** Names the kind of storage that this version uses. */
-  kindOf(version: number): string {
-    return this.plain.versions.includes(version) ? this.plain.kindOf() : 'collections'
-  }
-
-  open(options: StorageOptions): Storage<unknown, unknown, unknown, unknown> {
-    const tables = new TableStorage(this.tablesVersions, options.checksum, options.rules)
-    const lastPlainVersion = this.plain.versions.at(-1)
-    if (lastPlainVersion === undefined) return tables
-
-    // This uses the plain storage up to `lastPlainVersion`, and the tables after it.
-    return new ConvertingStorage(this.plain.open(options), tables, lastPlainVersion)
-  }
-
-  /** Returns undefined for a plain version. */
-  private findTablesVersion(version: number): TablesVersion | undefined {
-    return this.tablesVersions.find((candidate) => candidate.version === version)
-  }
-}
 
 /**
  * Defines a state machine whose state is a set of ordered in-memory tables. `apply` changes them in place, so the cost

@@ -66,11 +66,15 @@ export class TableView implements Table<TableKey, unknown> {
     for (const bound of [from, to, prefix]) if (bound !== undefined) checkKey(bound, this.#name)
 
     // The keys with a prefix are adjacent, and the prefix itself is the first of them. So a prefix limits both ends.
-    const isBeforeStart: IsBefore = (key) =>
-      (from !== undefined && compareKeys(key, from) < 0) || (prefix !== undefined && compareKeys(key, prefix) < 0)
-    const isBeforeEnd: IsBefore = (key) =>
-      (to === undefined || compareKeys(key, to) < 0) &&
-      (prefix === undefined || compareKeys(key, prefix) < 0 || hasPrefix(key, prefix))
+    const isBeforePrefix = (key: TableKey): boolean => prefix !== undefined && compareKeys(key, prefix) < 0
+    const isBeforeStart: IsBefore = (key) => {
+      if (from !== undefined && compareKeys(key, from) < 0) return true
+      return isBeforePrefix(key)
+    }
+    const isBeforeEnd: IsBefore = (key) => {
+      if (to !== undefined && compareKeys(key, to) >= 0) return false
+      return prefix === undefined || isBeforePrefix(key) || hasPrefix(key, prefix)
+    }
 
     // Going backward, take the entries before the range's end, and stop at the first one that is before its start.
     if (reverse) return this.entries(isBeforeEnd, 'before', isBeforeStart)

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { choose, crc32, present, seeded } from '../../core/index.ts'
 import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
 import { Writes } from '../runs/writes.ts'
-import type { CommandContext, Storage } from '../storage.ts'
+import type { CommandContext } from '../command-context.ts'
+import type { Storage } from '../storage.ts'
 import { collections } from './collections.ts'
 import type { TableKey } from './keys.ts'
 import { table, type Table } from './table.ts'
@@ -34,6 +35,7 @@ function sumOf(store: Store): number | undefined {
   return store.digest().step()?.sum
 }
 
+/** Returns the state's checksum, and the rows of all tables. */
 function contentsOf(store: Store): unknown {
   return { sum: sumOf(store), rows: Object.values(store.state as Views).map((rows) => Array.from(rows)) }
 }
@@ -43,6 +45,7 @@ function record(store: Store, work: Work): string {
   const writes = new Writes()
 
   recorderIn(store).record(work, context, writes)
+  // The argument lists other texts that must fit into the same log entry. There are none here.
   return writes.textBeside([])
 }
 
@@ -90,8 +93,10 @@ test('random commands have the same effect on all members', () => {
 
     // Some of the runs in flight are committed.
     for (const { writes, seen } of inFlight.splice(0, choose(dice, 3))) {
-      for (const member of [leader, follower]) replay(member, writes)
-      expect([contentsOf(leader), contentsOf(follower)]).toEqual([seen, seen])
+      for (const member of [leader, follower]) {
+        replay(member, writes)
+        expect(contentsOf(member)).toEqual(seen)
+      }
     }
   }
 })
@@ -141,5 +146,6 @@ test('a machine records writes only once its immutable state is converted', () =
   store.migrate(1, context)
   store.commit()
 
-  expect(record(store, ({ rows }) => rows?.set('copy', rows.get('total')))).toBe('"rows"\t"copy"\t5\n')
+  const writes = record(store, ({ rows }) => rows?.set('copy', rows.get('total')))
+  expect(writes).toBe('"rows"\t"copy"\t5\n')
 })

@@ -143,7 +143,8 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
 }
 
 /**
- * Splits this child if it is too large, and removes it if it is empty. A short page is merged, but a branch never is.
+ * Splits this child if it is too large, and removes it if it is empty. A page that is less than a quarter full is
+ * merged with its neighbor, but a branch never is.
  */
 function rebalance(parent: Branch, index: number): void {
   const child = present(parent.children[index], 'the child exists')

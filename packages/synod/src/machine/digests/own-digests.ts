@@ -1,5 +1,6 @@
 import type { Index } from '../../core/index.ts'
-import { advanceIfDue, type OwnDigest } from './digests.ts'
+import { advanceIfDue } from './digest-schedule.ts'
+import type { OwnDigest } from './digests.ts'
 import { extraSumsKeeperOf } from './extra-sums.ts'
 import type { MachineState } from '../machine-state.ts'
 import type { DigestSource } from '../storage.ts'

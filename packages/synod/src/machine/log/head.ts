@@ -19,7 +19,7 @@
  * @module
  */
 import { Malformed } from '../../core/index.ts'
-import type { DigestSchedule } from '../digests/digests.ts'
+import type { DigestSchedule } from '../digests/digest-schedule.ts'
 import type { WrittenSessions } from '../sessions.ts'
 import { StorageFailure } from '../storage.ts'
 import { hasFields, isNumber } from '../stored-json.ts'

@@ -5,7 +5,7 @@
  * @module
  */
 import { Rejected, type RejectedDetail } from '../../core/index.ts'
-import type { Outcome, Thrown } from '../sessions.ts'
+import type { Outcome, Thrown } from '../outcome.ts'
 import { answerText, outcomeText } from '../system/outcome-text.ts'
 import { rejectionOf } from '../thrown.ts'
 

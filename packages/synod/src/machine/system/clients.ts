@@ -17,7 +17,7 @@
  * @module
  */
 import { Malformed } from '../../core/index.ts'
-import type { Outcome } from '../sessions.ts'
+import type { Outcome } from '../outcome.ts'
 import type { SystemLimits } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'
 import type { Paged } from './pages.ts'

@@ -11,7 +11,7 @@
 import { encodeUtf8, sha256 } from '../../core/index.ts'
 import type { Rules } from '../log/levels.ts'
 import { canonicalText } from '../plain-value.ts'
-import type { Outcome } from '../sessions.ts'
+import type { Outcome } from '../outcome.ts'
 import { isRichText } from '../values.ts'
 import { clockMax } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'

@@ -11,7 +11,8 @@
  * @module
  */
 import { isShortPlain } from '../plain-value.ts'
-import { writtenAnswerMax, type Outcome } from '../sessions.ts'
+import type { Outcome } from '../outcome.ts'
+import { writtenAnswerMax } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 
 /**

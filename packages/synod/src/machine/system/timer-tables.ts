@@ -1,5 +1,5 @@
 import type { TimerOperation } from '../log/operations.ts'
-import type { Thrown } from '../sessions.ts'
+import type { Thrown } from '../outcome.ts'
 import { decodeValue, isRichText } from '../values.ts'
 import type { SystemLimits } from './limits.ts'
 import { hashOf } from './pages.ts'

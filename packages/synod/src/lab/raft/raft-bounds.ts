@@ -1,0 +1,55 @@
+import type { RaftInputs } from './raft-inputs.ts'
+import type { EngineFeatures } from '../log-engine/model/engine-bounds.ts'
+
+/** The limits within which the model checker explores Raft. */
+export interface RaftBounds extends RaftInputs, EngineFeatures {
+  readonly servers: number
+  /** The highest term. */
+  readonly terms: number
+  /** Rounds of heartbeats or reads per leader. Appending its first entry counts as one. */
+  readonly rounds: number
+  /** The total number of crashes. */
+  readonly crashes: number
+  /** The number of deliveries that may leave a duplicate in flight. */
+  readonly duplicates: number
+  /** The total number of election timeouts on all servers. */
+  readonly elections: number
+  /** If true, a candidate first asks whether it could win, before it starts a term. */
+  readonly preVote: boolean
+  /** If true, a leader steps down when it no longer hears from a quorum. */
+  readonly checkQuorum: boolean
+  /** If true, a sync is a separate event. Otherwise records are durable immediately. */
+  readonly lateDisk: boolean
+  /** Merges states that differ only in server names. */
+  readonly symmetric: boolean
+  /** The number of entries in a snapshot that all servers start with. */
+  readonly behind: number
+  /** Sends at most one entry per message. */
+  readonly oneEntry: boolean
+  /** Also delivers messages that can no longer have an effect. */
+  readonly dead: boolean
+  /** Selects the scripted run in `beginnings` that precedes the search, counting from 1, or 0 for none. */
+  readonly begin: number
+  /**
+   * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
+   * of earlier releases do this, and may run in one cluster with today's.
+   */
+  readonly oldRejections?: boolean
+}
+
+/** The defaults of most searches. */
+export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elections' | 'proposals'> = {
+  crashes: 0,
+  duplicates: 0,
+  reads: 0,
+  change: 0,
+  snapshots: 0,
+  preVote: false,
+  checkQuorum: false,
+  lateDisk: false,
+  symmetric: false,
+  behind: 0,
+  oneEntry: false,
+  dead: false,
+  begin: 0,
+}
