@@ -10,8 +10,9 @@
  * @module
  */
 export { ActorSpace } from '../explorer/actors/actor-space.ts'
-export { NotIrrelevant } from '../explorer/actors/irrelevant-envelopes.ts'
+export { NotIrrelevant } from '../explorer/actors/irrelevance-check.ts'
 export { NamesMatter } from '../explorer/actors/names.ts'
+export type { Situation, SituationNode, StepProperty, SystemProperty } from '../explorer/actors/system-properties.ts'
 export type {
   Bounds,
   Damage,
@@ -22,11 +23,7 @@ export type {
   Output,
   Participant,
   RepeatedEvents,
-  Situation,
-  SituationNode,
-  StepProperty,
   System,
-  SystemProperty,
 } from '../explorer/actors/system.ts'
 export { ModelSpace } from '../explorer/model-space.ts'
 export type { Change, Model, ModelProperty, ModelRenaming, ModelState, Take } from '../explorer/model.ts'

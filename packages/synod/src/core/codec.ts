@@ -3,7 +3,8 @@ import type { Command, NodeId, SnapshotId } from './contract.ts'
 import type { Checksum } from './ports.ts'
 
 // The binary encoding of journal records and peer messages. `Writer` encodes numbers, text and commands, and `Reader`
-// decodes them. Each protocol uses the two to implement a `Codec` for its own records and messages.
+// decodes them. Each protocol uses the two to implement a `Codec` for its own records and messages. The methods `u8`,
+// `u32` and `u53` handle unsigned integers of that many bits. All are little-endian: hence the `true` for `DataView`.
 
 // Every platform has these two classes, but this module is compiled without the types of Node.js and of browsers.
 declare class TextEncoder {
@@ -15,6 +16,7 @@ declare class TextDecoder {
   decode(bytes: Uint8Array): string
 }
 const encoder = new TextEncoder()
+// `ignoreBOM` keeps a leading byte order mark in the text, so that decoding returns exactly what was encoded.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
@@ -259,6 +261,7 @@ export class Reader {
   u53(): number {
     const at = this.take(8)
     const high = this.u32At(at + 4)
+    // The low four bytes hold 32 of the 53 bits, which leaves 21 for the high four.
     if (high > 0x1f_ffff) throw new Malformed(`a number of more than 53 bits at ${at}`)
     // V8 stores the result of this multiplication as a heap-allocated number, even if it is small. Every field that
     // holds a term or an index would then become slower, so skip the multiplication where possible.

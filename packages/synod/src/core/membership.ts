@@ -57,6 +57,7 @@ export function writeMembership(membership: Membership, out: Writer): void {
 function bytesOf(membership: Membership): Uint8Array {
   let bytes = encodings.get(membership)
   if (bytes === undefined) {
+    // 256 bytes is only the initial capacity.
     const writer = new Writer(256)
     encode(membership, writer)
     // `control` is the byte buffer of a `Writer` or a `Reader`.

@@ -1,4 +1,5 @@
-// Node.js runs TypeScript without checking its types, so options from users are checked at run time.
+// Node.js runs TypeScript without checking its types, so options from users are checked at run time. This file has the
+// rules for an option's value, the checks that apply them, and finally the detection of misspelled option names.
 
 /** The values that an option accepts. `expected` completes the sentence "It must be …". */
 export interface Rule {
@@ -111,6 +112,7 @@ function suggestName(unknown: string, rules: object): string {
   return suggestion === undefined ? `expected ${names.join(', ')}` : `did you mean \`${suggestion}\`?`
 }
 
+/** The warnings that this process has emitted. */
 const warned = new Set<string>()
 
 /** Emits a Node.js process warning, once for each text. In a browser, which has no `process`, it does nothing. */

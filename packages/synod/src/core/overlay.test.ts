@@ -22,7 +22,10 @@ test('an overlay forwards inherited methods with all arguments, fields and gette
   view.total = 1
   view.add(2, 3)
 
-  expect([view.name, view.total, view.text, counter.total]).toEqual(['view', 7, '7 kg', 7])
+  expect(counter.total).toBe(7)
+  expect(view.total).toBe(7)
+  expect(view.text).toBe('7 kg')
+  expect(view.name).toBe('view')
 })
 
 test('an overlay replaces a method without changing its target', () => {

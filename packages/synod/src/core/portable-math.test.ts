@@ -15,22 +15,31 @@ describe('elementary functions', () => {
     }
   })
 
-  test('have the right limits', () => {
-    expect([exp(-800), exp(800), exp(0), ln(0), ln(1), ln(Infinity)]).toEqual([0, Infinity, 1, -Infinity, 0, Infinity])
-    expect([exp(NaN), ln(-1)]).toEqual([NaN, NaN])
+  test('exp is exact at 0, underflows, overflows, and passes NaN on', () => {
+    expect(exp(0)).toBe(1)
+    expect(exp(-800)).toBe(0)
+    expect(exp(800)).toBe(Infinity)
+    expect(exp(NaN)).toBe(NaN)
+  })
+
+  test('ln is exact at 1, and right at the ends of its domain', () => {
+    expect(ln(1)).toBe(0)
+    expect(ln(-1)).toBe(NaN)
+    expect(ln(0)).toBe(-Infinity)
     expect(ln(Number.MIN_VALUE)).toBeCloseTo(Math.log(Number.MIN_VALUE), 10)
+    expect(ln(Infinity)).toBe(Infinity)
   })
 
   test.each([
-    [0, 1],
-    [0.5, 0.4795001221869535],
-    [1, 0.15729920705028513],
-    [1.99, 0.004888586800383003],
-    [2, 0.004677734981047266],
-    [3, 2.209049699858544e-5],
-    [5, 1.5374597944280349e-12],
-    [10, 2.088487583762545e-45],
-  ])('erfc(%d)', (x, erfc) => {
+    { x: 0, erfc: 1 },
+    { x: 0.5, erfc: 0.4795001221869535 },
+    { x: 1, erfc: 0.15729920705028513 },
+    { x: 1.99, erfc: 0.004888586800383003 },
+    { x: 2, erfc: 0.004677734981047266 },
+    { x: 3, erfc: 2.209049699858544e-5 },
+    { x: 5, erfc: 1.5374597944280349e-12 },
+    { x: 10, erfc: 2.088487583762545e-45 },
+  ])('erfc($x)', ({ x, erfc }) => {
     expect(exp(lnErfc(x)) / erfc).toBeCloseTo(1, 11)
   })
 

@@ -44,24 +44,25 @@ test.each([
 })
 
 test.each([
-  ['Map', Map, ''],
-  ['Set', Set, ''],
-  ['Date', Date, ''],
-  ['Uint8Array', Uint8Array, ''],
-  ['ArrayBuffer', ArrayBuffer, ''],
-  ['Promise', Promise, '() => {}'],
-  ['SyntaxError', SyntaxError, ''],
-])('a %s of any realm is told from a subclass and from a namesake', (name, builtin, parameters) => {
-  // For each realm, a pair: whether the value is an instance at all, and whether it is a direct one.
-  const checks = (expression: string): boolean[][] =>
-    inBothRealms(expression).map((value) => [
-      isInstance<unknown>(value, builtin),
-      isDirectInstance<unknown>(value, builtin),
-    ])
-  const twice = (results: boolean[]): boolean[][] => [results, results]
+  { name: 'Map', builtin: Map },
+  { name: 'Set', builtin: Set },
+  { name: 'Date', builtin: Date },
+  { name: 'Uint8Array', builtin: Uint8Array },
+  { name: 'ArrayBuffer', builtin: ArrayBuffer },
+  { name: 'Promise', builtin: Promise, parameters: '() => {}' },
+  { name: 'SyntaxError', builtin: SyntaxError },
+])('a $name of any realm is told from a subclass and from a namesake', ({ name, builtin, parameters = '' }) => {
+  const cases = [
+    { expression: `new ${name}(${parameters})`, instance: true, direct: true },
+    { expression: `new (class extends ${name} {})(${parameters})`, instance: true, direct: false },
+    { expression: `new (class ${name} {})()`, instance: false, direct: false },
+    { expression: 'new WeakMap()', instance: false, direct: false },
+  ]
 
-  expect(checks(`new ${name}(${parameters})`)).toEqual(twice([true, true]))
-  expect(checks(`new (class extends ${name} {})(${parameters})`)).toEqual(twice([true, false]))
-  expect(checks(`new (class ${name} {})()`)).toEqual(twice([false, false]))
-  expect(checks('new WeakMap()')).toEqual(twice([false, false]))
+  for (const { expression, instance, direct } of cases) {
+    for (const value of inBothRealms(expression)) {
+      expect(isInstance<unknown>(value, builtin), expression).toBe(instance)
+      expect(isDirectInstance<unknown>(value, builtin), expression).toBe(direct)
+    }
+  }
 })

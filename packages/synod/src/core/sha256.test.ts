@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { digestFrom, sha256 } from './sha256.ts'
 
-// Goal: every host computes the same digests. Method: the examples of FIPS 180-2, and Node's own for each length around a block.
+// Goal: every host computes the same digests. Method: compare them with the examples of FIPS 180-2, and with Node's
+// digests for every length up to three 64-byte blocks.
 
 test('the examples of the standard', () => {
   const text = (value: string): string => sha256(new TextEncoder().encode(value))

@@ -23,8 +23,8 @@ export function sha256(bytes: Uint8Array): Digest {
 const digitCodes = Array.from({ length: 64 }, () => 0)
 
 // The same digest is often formatted many times, for example once for each PBFT vote. So recent results are cached. The
-// low bits of a hash select a slot, which holds the hash's eight words and their text. Initially, all hold
-// the all-zero hash.
+// low bits of a hash select a slot, which holds the hash's eight words and their text. Initially, every slot holds the
+// all-zero hash.
 const cacheSlots = 256
 const cachedWords = new Int32Array(8 * cacheSlots)
 const cachedDigests = Array.from({ length: cacheSlots }, () => '0'.repeat(64))

@@ -42,27 +42,27 @@ describe('an invalid file is rejected', () => {
   const text = writeExploration(exploration)
 
   test.each([
-    ['a simulator replay file', '{"synod":"artefact"}', 'it does not begin with'],
-    [
-      'an older version',
-      '{"format": "synod exploration 1"}',
-      'it has format version 1, but this release uses version 2',
-    ],
-    ['a newer version', text.replace('"version":2', '"version":3'), 'it has format version 3'],
-    ['a truncated file', text.slice(0, 100), 'not JSON'],
-    ['a missing path', text.replace('"path"', '"way"'), 'are missing'],
-    ['an event with an unknown template', text.replace('[0,0,1]', '[99,0,1]'), 'event 1 does not match'],
-    ['an event with too many numbers', text.replace('[0,0,1]', '[0,0,1,1]'), 'event 1 does not match'],
-    ['an event with a string in place of a number', text.replace('[0,0,1]', '[0,0,"1"]'), 'are missing'],
-  ])('%s', (_, damaged, why) => {
-    expect(() => readExploration(damaged)).toThrow(ExplorationUnreadable)
-    expect(() => readExploration(damaged)).toThrow(why)
+    { what: 'a simulator replay file', file: '{"synod":"artefact"}', error: 'it does not begin with' },
+    {
+      what: 'an older version',
+      file: '{"format": "synod exploration 1"}',
+      error: 'it has format version 1, but this release uses version 2',
+    },
+    { what: 'a newer version', file: text.replace('"version":2', '"version":3'), error: 'it has format version 3' },
+    { what: 'a truncated file', file: text.slice(0, 100), error: 'not JSON' },
+    { what: 'a missing path', file: text.replace('"path"', '"way"'), error: 'are missing' },
+    { what: 'an unknown template', file: text.replace('[0,0,1]', '[99,0,1]'), error: 'event 1 does not match' },
+    { what: 'too many numbers', file: text.replace('[0,0,1]', '[0,0,1,1]'), error: 'event 1 does not match' },
+    { what: 'a string in place of a number', file: text.replace('[0,0,1]', '[0,0,"1"]'), error: 'are missing' },
+  ])('$what', ({ file, error }) => {
+    expect(() => readExploration(file)).toThrow(ExplorationUnreadable)
+    expect(() => readExploration(file)).toThrow(error)
   })
+})
 
-  test('the file type is recognized in every version', () => {
-    expect(isExploration(text)).toBe(true)
-    expect(isExploration('{"format": "synod exploration 1"}')).toBe(true)
-    expect(isExploration('{"synod":"artefact"}')).toBe(false)
-    expect(isExploration('')).toBe(false)
-  })
+test('the file type is recognized in every version', () => {
+  expect(isExploration(writeExploration(exploration))).toBe(true)
+  expect(isExploration('{"format": "synod exploration 1"}')).toBe(true)
+  expect(isExploration('{"synod":"artefact"}')).toBe(false)
+  expect(isExploration('')).toBe(false)
 })

@@ -84,25 +84,15 @@ export function readExploration(text: string): Exploration {
       `it has format version ${JSON.stringify(version ?? 1)}, but this release uses version ${explorationVersion}: explore again, or replay it with the release that wrote it`,
     )
 
+  // The file may hold anything, so check the type of each field.
   const { model, bounds, property, text: violation, start } = rest
-  if (
-    [model, property, violation].some((field) => typeof field !== 'string') ||
-    typeof bounds !== 'object' ||
-    bounds === null ||
-    !Number.isSafeInteger(start) ||
-    !isListOf(forms, isForm) ||
-    !isListOf(path, isWrittenEvent)
-  )
+  const hasTexts = typeof model === 'string' && typeof property === 'string' && typeof violation === 'string'
+  const hasBounds = typeof bounds === 'object' && bounds !== null
+  const hasRun = isInteger(start) && isListOf(forms, isForm) && isListOf(path, isWrittenEvent)
+  if (!hasTexts || !hasBounds || !hasRun)
     throw new ExplorationUnreadable('model, bounds, property, text, start, forms or path are missing')
 
-  return {
-    model: String(model),
-    bounds,
-    property: String(property),
-    text: String(violation),
-    start: Number(start),
-    path: path.map((event, i) => ({ event: eventText(event, forms, i), alternative: event[1] })),
-  }
+  return { model, bounds, property, text: violation, start, path: path.map((event, i) => readEvent(event, forms, i)) }
 }
 
 function parseJson(text: string): Partial<Written> {
@@ -113,14 +103,19 @@ function parseJson(text: string): Partial<Written> {
   }
 }
 
-/** Restores an event's text, by putting its numbers between the parts of its form. `at` is its index in the path. */
-function eventText(event: WrittenEvent, forms: readonly Form[], at: number): string {
-  const [formIndex, , ...values] = event
+/** Restores an event, by putting its numbers between the parts of its form. `at` is its index in the path. */
+function readEvent(written: WrittenEvent, forms: readonly Form[], at: number): Pick<Step, 'event' | 'alternative'> {
+  const [formIndex, alternative, ...values] = written
   const form = forms[formIndex]
   if (form?.length !== values.length + 1)
     throw new ExplorationUnreadable(`event ${at + 1} does not match any entry of "forms"`)
 
-  return form.map((piece, i) => `${i === 0 ? '' : values[i - 1]}${piece}`).join('')
+  const event = form.map((piece, i) => (i === 0 ? piece : `${values[i - 1]}${piece}`)).join('')
+  return { event, alternative }
+}
+
+function isInteger(value: unknown): value is number {
+  return Number.isSafeInteger(value)
 }
 
 function isListOf<T>(value: unknown, is: (item: unknown) => item is T): value is readonly T[] {
@@ -132,5 +127,6 @@ function isForm(value: unknown): value is Form {
 }
 
 function isWrittenEvent(value: unknown): value is WrittenEvent {
-  return isListOf(value, (number): number is number => Number.isSafeInteger(number)) && value.length >= 2
+  // An event has at least its form and its alternative.
+  return isListOf(value, isInteger) && value.length >= 2
 }

@@ -72,18 +72,20 @@ export class Fingerprints {
   addAll(batch: Batch): void {
     this.reserve(batch.count)
     const { slots, mask } = this
-    let touched = 0
 
     // Hash all states. `numbers` holds the low halves until the lookups replace them.
     for (let i = 0; i < batch.count; i++) {
-      const from = i === 0 ? 0 : (batch.ends[i - 1] ?? 0)
-      this.hash(batch.words, from, batch.ends[i] ?? 0)
+      this.hash(batch.words, batch.from(i), batch.ends[i] ?? 0)
       batch.numbers[i] = this.low
       batch.highs[i] = this.high
     }
 
-    // Prefetch the slots.
-    for (let i = 0; i < batch.count; i++) touched |= slots[3 * ((batch.numbers[i] ?? 0) & mask) + 2] ?? 0
+    // Prefetch the slot at which each lookup begins.
+    let touched = 0
+    for (let i = 0; i < batch.count; i++) {
+      const position = (batch.numbers[i] ?? 0) & mask
+      touched |= slots[3 * position + 2] ?? 0
+    }
     this.prefetched = touched
 
     for (let i = 0; i < batch.count; i++)
@@ -132,8 +134,9 @@ export class Fingerprints {
         if (!insertsIfNew) return this.count
         slots[slot] = high
         slots[slot + 1] = low
-        slots[slot + 2] = ++this.count
-        return this.count - 1
+        const index = this.count++
+        slots[slot + 2] = index + 1
+        return index
       }
       if (slots[slot] === high && slots[slot + 1] === low) return ~(indexPlusOne - 1)
       position = (position + 1) & mask

@@ -5,19 +5,8 @@
  * @module
  */
 export { ActorSpace } from './actors/actor-space.ts'
-export type {
-  Damage,
-  Envelope,
-  HistoryFold,
-  Input,
-  Output,
-  RepeatedEvents,
-  Situation,
-  SituationNode,
-  StepProperty,
-  System,
-  SystemProperty,
-} from './actors/system.ts'
+export type { Situation, SituationNode, StepProperty, SystemProperty } from './actors/system-properties.ts'
+export type { Damage, Envelope, HistoryFold, Input, Output, RepeatedEvents, System } from './actors/system.ts'
 export { NamesMatter } from './actors/names.ts'
 export { copy } from './encoding.ts'
 export { ExplorationUnreadable, isExploration, readExploration, writeExploration } from './exploration.ts'

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
+import type { Environment } from '../core/index.ts'
 import { ActorSpace } from './actors/actor-space.ts'
 import { ModelSpace } from './model-space.ts'
 import { randomWalk } from './search/random-walk.ts'
@@ -13,10 +14,8 @@ import { searchWithSleepSets } from './search/sleep-sets.ts'
 
 /** Searches a valid system of one node, after `change` has replaced some options and `handlers` some methods. */
 function searchSystem(change: object, handlers: object = {}): SearchReport {
-  const make = (env: {
-    send(to: string, message: string): void
-    setTimer(timer: string, min: number, max: number): void
-  }) => ({
+  // The node sends itself a message and sets a timer, so that the search calls `receive` and `timeout` too.
+  const make = (env: Pick<Environment<string, never>, 'send' | 'setTimer'>) => ({
     state: {},
     restore: (): void => undefined,
     start: (): void => {
@@ -123,12 +122,24 @@ describe('the options of a search', () => {
   const space = new ModelSpace({ initial, actions: () => undefined })
 
   test.each([
-    ['search: `order` must be one of "breadth", "depth", but got "bredth"', search, { order: 'bredth' }],
-    ['search: `stop` must be one of', search, { stop: 'first' }],
-    ['search: `maxStates` must be a number, 0 or greater, but got NaN', search, { maxStates: NaN }],
-    ['randomWalk: `walks` must be a number greater than 0, but got 0', randomWalk, { walks: 0 }],
-    ['searchWithSleepSets: `stop` must be one of', searchWithSleepSets, { stop: 'first' }],
-  ])('are refused: %s', (message, run, options) => {
+    {
+      run: search,
+      options: { order: 'bredth' },
+      message: 'search: `order` must be one of "breadth", "depth", but got "bredth"',
+    },
+    { run: search, options: { stop: 'first' }, message: 'search: `stop` must be one of' },
+    {
+      run: search,
+      options: { maxStates: NaN },
+      message: 'search: `maxStates` must be a number, 0 or greater, but got NaN',
+    },
+    {
+      run: randomWalk,
+      options: { walks: 0 },
+      message: 'randomWalk: `walks` must be a number greater than 0, but got 0',
+    },
+    { run: searchWithSleepSets, options: { stop: 'first' }, message: 'searchWithSleepSets: `stop` must be one of' },
+  ])('are refused: $message', ({ run, options, message }) => {
     expect(() => run(space, options as never)).toThrow(message)
   })
 

@@ -62,9 +62,11 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     this.sharedSlot = this.slotCount - 1
     this.next = new Int32Array(this.slotCount)
 
-    const renamings = model.symmetry?.map((renaming) => this.renaming(renaming))
-    const symmetry = renamings && new Symmetry(this.slotCount, renamings)
-    this.representative = symmetry && ((state) => symmetry.canonical(state))
+    const renamings = model.symmetry?.map((renaming) => this.renamingOfIds(renaming))
+    if (renamings !== undefined) {
+      const symmetry = new Symmetry(this.slotCount, renamings)
+      this.representative = (state) => symmetry.canonical(state)
+    }
   }
 
   /** The length of the longest state so far: the slots, and one integer for every 32 distinct messages. */
@@ -203,7 +205,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   }
 
   /** Turns a permutation of the processes that works on the model's values into one that works on their IDs. */
-  private renaming(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
+  private renamingOfIds(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
     const { sharedSlot } = this
     return {
       // Where the content of a slot moves. `renaming.number` returns a process's new index.

@@ -47,11 +47,14 @@ export class PairMap {
     const old = this.slots
     this.slots = zeros(2 * old.length)
     this.mask = 2 * this.mask + 1
-    for (let i = 0; i < old.length; i += 3)
-      if (old[i + 2] !== 0) this.put(old[i] ?? 0, old[i + 1] ?? 0, old[i + 2] ?? 0)
+    for (let slot = 0; slot < old.length; slot += 3) {
+      const valuePlusOne = old[slot + 2] ?? 0
+      if (valuePlusOne !== 0) this.put(old[slot] ?? 0, old[slot + 1] ?? 0, valuePlusOne)
+    }
   }
 }
 
+/** The factors are arbitrary, apart from having well-mixed bits. */
 function hash(a: number, b: number): number {
   const mixed = Math.imul(a, 0x9e3779b1) + Math.imul(b, 0x85ebca6b)
   return mixed ^ (mixed >>> 15)

@@ -133,11 +133,8 @@ export function permutations(count: number): number[][] {
   if (count === 0) return [[]]
 
   // Insert the last element at each position of each shorter permutation, from the end to the front.
+  const last = count - 1
   return permutations(count - 1).flatMap((order) =>
-    Array.from({ length: count }, (_, i) => [
-      ...order.slice(0, count - 1 - i),
-      count - 1,
-      ...order.slice(count - 1 - i),
-    ]),
+    Array.from({ length: count }, (_, i) => order.toSpliced(last - i, 0, last)),
   )
 }

@@ -5,7 +5,7 @@
 // Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
 // path, and not to Synod's own use of the same code. In `X as Y`, X is the present name and Y the released one.
 
-export { /** @deprecated Use `NotIrrelevant`. */ NotIrrelevant as NotDead } from '../../explorer/actors/irrelevant-envelopes.ts'
+export { /** @deprecated Use `NotIrrelevant`. */ NotIrrelevant as NotDead } from '../../explorer/actors/irrelevance-check.ts'
 export { /** @deprecated Run `synod explore`. */ ExplorationUnreadable } from '../../explorer/exploration.ts'
 export { /** @deprecated Run `synod explore`. */ explorationVersion } from '../../explorer/exploration.ts'
 export { /** @deprecated Run `synod explore`. */ isExploration } from '../../explorer/exploration.ts'

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { hashOfText, isAtMost } from '../double-sha256.ts'
 import { bitsOf, nextTarget, targetOf, workOf } from '../target.ts'
 import { ChainReader, headerBytes, headerHash, mainnet, networks, openQuestions } from './index.ts'
@@ -28,7 +29,12 @@ interface Facts {
 const facts = JSON.parse(read('facts.json').toString()) as Facts
 const now = Date.now() / 1000
 
-/** The tip after each file. */
+/** Decodes a target from the compact form that a header's `bits` have. */
+function decodeTarget(bits: number): bigint {
+  return present(targetOf(bits), 'published targets are valid')
+}
+
+/** Reads btcd's files in order, and returns the hash of the best block after each. */
 function tips(...files: string[]): string[] {
   const reader = new ChainReader({ now })
   return files.map((file) => {
@@ -52,8 +58,8 @@ describe('targets', () => {
   })
 
   test.each(facts.retarget)('$bits is followed by $next ($note)', ({ bits, firstTime, lastTime, next }) => {
-    const target = targetOf(Number(bits)) ?? 0n
-    const limit = targetOf(mainnet.limit) ?? 0n
+    const target = decodeTarget(Number(bits))
+    const limit = decodeTarget(mainnet.limit)
     const twoWeeksInSeconds = 1_209_600
     const period = { target, elapsed: lastTime - firstTime, timespan: twoWeeksInSeconds, limit }
 
@@ -100,29 +106,35 @@ test('the proof for block 300025 proves its transactions, but not the depth of t
   expect(openQuestions(proof, { id: matched[0]?.id ?? '', size: anySizeBut64 })).toEqual(['depth'])
 })
 
-test('the work of the chain is exact at each of 436 checkpoints', () => {
-  // The file's third line has the number of checkpoints, and each further line has one.
-  const fileLines = read('bitcoinj', 'org.bitcoin.production.checkpoints.txt').toString().trim().split('\n')
-  const count = fileLines[2]
-  const lines = fileLines.slice(3)
-  expect([Number(count), lines.length]).toEqual([436, 436])
+/** A checkpoint is a line of base64, with 12 bytes of cumulative work, 4 bytes of height, and a header. */
+function parseCheckpoint(line: string): { work: bigint; height: number; header: Uint8Array } {
+  const bytes = Buffer.from(line, 'base64')
+  const heightOffset = 12
+  const headerOffset = heightOffset + 4
+  return {
+    work: BigInt(`0x${bytes.toString('hex', 0, heightOffset)}`),
+    height: bytes.readUInt32BE(heightOffset),
+    header: bytes.subarray(headerOffset),
+  }
+}
+
+test('each of 436 checkpoints has a valid proof of work, and the exact cumulative work', () => {
+  const text = read('bitcoinj', 'org.bitcoin.production.checkpoints.txt').toString()
+  const [_format, _signatureCount, checkpointCount, ...lines] = text.trim().split('\n')
+  expect(Number(checkpointCount)).toBe(436)
+  expect(lines).toHaveLength(436)
 
   // The 2016 blocks before the first checkpoint all have the genesis block's target.
-  const genesisWork = workOf(targetOf(mainnet.genesis.bits) ?? 0n)
+  const genesisWork = workOf(decodeTarget(mainnet.genesis.bits))
   let previous = { height: 0, work: genesisWork, workPerBlock: genesisWork }
-  for (const line of lines) {
-    // A checkpoint has 12 bytes of cumulative work, 4 bytes of height, and a header.
-    const bytes = Buffer.from(line, 'base64')
-    const work = BigInt(`0x${bytes.toString('hex', 0, 12)}`)
-    const height = bytes.readUInt32BE(12)
-    const header = bytes.subarray(16)
+  for (const { work, height, header } of lines.map(parseCheckpoint)) {
     expect(header).toHaveLength(headerBytes)
+    const target = decodeTarget(readHeader(header).bits)
+    // A valid proof of work is a hash that is at most the target. `hashOfText` parses 64 hexadecimal digits.
+    const targetAsHash = hashOfText(target.toString(16).padStart(64, '0'))
+    expect(isAtMost(hashOfText(headerHash(header)), targetAsHash)).toBe(true)
 
-    // The header has a valid proof of work: its hash is at most its target. `hashOfText` parses 64 hexadecimal digits.
-    const target = targetOf(readHeader(header).bits) ?? 0n
-    const targetDigits = target.toString(16).padStart(64, '0')
-    expect(isAtMost(hashOfText(headerHash(header)), hashOfText(targetDigits))).toBe(true)
-
+    // Each checkpoint starts a difficulty period, so the blocks in between have the previous checkpoint's target.
     const blocksBetween = BigInt(height - previous.height - 1)
     const computed = previous.work + blocksBetween * previous.workPerBlock + workOf(target)
     expect(computed, `work at height ${height}`).toBe(work)

@@ -39,9 +39,8 @@ export function readBlock(input: BlockReader): Block {
  * Throws `InvalidBlock` unless exactly these transactions belong to the header. Scripts and amounts are not checked.
  */
 export function checkBlock({ header, transactions }: Block): void {
-  // The header commits to the root of a hash tree (Merkle tree) of the transactions. An attacker could present inner
-  // nodes of that tree as if they were the transactions. Requiring a coinbase prevents it: no inner node looks like
-  // one.
+  // The header commits to the root of a Merkle tree of the transactions. An attacker could present inner nodes of that
+  // tree as if they were the transactions. Requiring a coinbase prevents it, because no inner node looks like one.
   const coinbases = transactions.filter(({ coinbase }) => coinbase !== undefined).length
   if (coinbases !== 1 || transactions[0]?.coinbase === undefined)
     throw new InvalidBlock('its first transaction, and no other, must be a coinbase', { code: 'no-coinbase' })

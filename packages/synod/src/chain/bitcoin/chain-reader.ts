@@ -1,14 +1,16 @@
 import { Malformed } from '../../core/index.ts'
+import { headerBytes } from '../double-sha256.ts'
 import { openBlockFile } from './block-file.ts'
 import type { BlockFile } from './block-file.ts'
-import { checkBlock, checkHeight, InvalidBlock } from './block.ts'
+import { checkBlock } from './block.ts'
 import type { Block } from './block.ts'
+import { withPosition, type FilePosition } from './file-position.ts'
 import { headerHash, readHeader, writeHeader } from './header.ts'
-import { HeaderTree, InvalidHeader } from './header-tree.ts'
+import { HeaderTree } from './header-tree.ts'
 import { mainnet, networks } from './networks.ts'
 import type { Network } from './networks.ts'
 import type { AcceptedHeader } from './rules.ts'
-import { headerBytes } from '../double-sha256.ts'
+import { toWaitingBlock, WaitingBlocks, type WaitingBlock } from './waiting-blocks.ts'
 
 /** Options for `ChainReader`. */
 export interface ReaderOptions {
@@ -31,24 +33,6 @@ export interface BlockLocation {
   readonly isOnBestChain: boolean
 }
 
-/** The parts of a block that are kept until its parent is read. */
-interface WaitingBlock {
-  readonly hash: string
-  readonly previous: string
-  readonly header: Uint8Array
-  /** The first bytes of the script of the block's first transaction (the coinbase), which encode the block's height. */
-  readonly coinbase: Uint8Array
-  readonly position: FilePosition
-}
-
-/** Where a header or block was found, for error messages. */
-interface FilePosition {
-  readonly name: string
-  /** The number of the entry in its file, from 1. */
-  readonly entryNumber: number
-  readonly offset: number
-}
-
 /** Where a header is in a header file. Such a file is an array of slots, one for each height, and some may be empty. */
 interface HeaderSlot {
   /** The header's height, if its position in the file reveals that. */
@@ -64,9 +48,6 @@ interface AddedHeader {
   readonly segment: HeaderTree
   readonly height: number
 }
-
-/** The length of the coinbase prefix that is kept. It is enough for the encoded height. */
-const coinbasePrefixBytes = 8
 
 /** The networks, by genesis block hash. */
 const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHeader(network.genesis)), network]))
@@ -107,8 +88,8 @@ export class ChainReader {
   private readonly wantedTransactions: ReadonlySet<string>
   /** The anchored segments, oldest first. The last is the growing one. */
   private readonly anchored: HeaderTree[] = []
-  /** Blocks that are not in an anchored segment, by parent hash. */
-  private waitingByParent = new Map<string, WaitingBlock[]>()
+  /** The blocks that are not in an anchored segment. */
+  private readonly waiting = new WaitingBlocks()
   /** The loose segments that count as forks, because another one with the same missing parent has more work. */
   private readonly losingSegments = new Set<HeaderTree>()
   /** The hashes of the blocks that contain each wanted transaction. */
@@ -140,9 +121,7 @@ export class ChainReader {
     }
   }
 
-  /**
-   * Builds and checks the loose segments, and updates the results: `tree`, `segments` and `waitingBlocks`.
-   */
+  /** Builds and checks the loose segments, and updates the results: `tree`, `segments` and `waitingBlocks`. */
   finish(): void {
     const loose = this.buildLooseSegments()
 
@@ -154,19 +133,18 @@ export class ChainReader {
 
   /** Builds a segment for each waiting block whose parent is in no file, and records which of them lose to a rival. */
   private buildLooseSegments(): HeaderTree[] {
-    const waitingBlocks = [...this.waitingByParent.values()].flat()
-    const blocksByHash = new Map(waitingBlocks.map((block) => [block.hash, block]))
+    const blocksByHash = new Map(this.waiting.all().map((block) => [block.hash, block]))
     const knownStart = this.findStartOfFirstBlock(blocksByHash)
 
     const loose: HeaderTree[] = []
     this.losingSegments.clear()
-    for (const [parent, children] of this.waitingByParent) {
+    for (const [parent, children] of this.waiting.byParent) {
       if (blocksByHash.has(parent)) continue
 
       const height = parent === knownStart?.parent ? knownStart.height : undefined
       const rivals = children.map((root) => {
         const segment = this.newSegment(root.header, height, root.position)
-        this.addWithDescendants(segment, root)
+        this.waiting.addWithDescendants(segment, root)
         return segment
       })
 
@@ -242,9 +220,7 @@ export class ChainReader {
     this.hasHeaders = true
 
     // The new headers may include the parents of blocks from earlier files, so try to link those again.
-    const blocks = [...this.waitingByParent.values()].flat()
-    this.waitingByParent = new Map()
-    for (const block of blocks) this.linkOrWait(block)
+    for (const block of this.waiting.takeAll()) this.linkOrWait(block)
   }
 
   /** Returns the segment for the header that comes next after `last` in the same file. */
@@ -309,42 +285,20 @@ export class ChainReader {
 
     this.hasBlocks = true
 
-    // Copy the bytes: a subarray would keep the whole file in memory.
-    const header = Uint8Array.from(block.header)
-    const coinbase = Uint8Array.from(block.transactions[0]?.coinbase?.subarray(0, coinbasePrefixBytes) ?? [])
-    const hash = headerHash(header)
-
-    for (const { id } of block.transactions)
-      if (this.wantedTransactions.has(id)) addTo(this.blocksByTransaction, id, hash)
-    this.linkOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
+    const kept = toWaitingBlock(block, position)
+    for (const { id } of block.transactions) {
+      if (this.wantedTransactions.has(id)) addTo(this.blocksByTransaction, id, kept.hash)
+    }
+    this.linkOrWait(kept)
   }
 
   /** Links the block and its waiting descendants to the growing segment, or keeps it until its parent arrives. */
   private linkOrWait(block: WaitingBlock): void {
-    const { hash, previous } = block
-    this.noteHeader(hash, previous)
+    this.noteHeader(block.hash, block.previous)
+
     const growing = this.anchored.at(-1)
-    if (growing !== undefined && tryToAdd(growing, block)) {
-      // This adds the block's header a second time, which has no effect, and goes on to its height and its descendants.
-      for (const linkedHash of this.addWithDescendants(growing, block)) this.waitingByParent.delete(linkedHash)
-      return
-    }
-
-    const siblings = this.waitingByParent.get(previous) ?? []
-    const isDuplicate = siblings.some((sibling) => sibling.hash === hash)
-    if (!isDuplicate) addTo(this.waitingByParent, previous, block)
-  }
-
-  /** Adds a block and its waiting descendants to a segment, checks the heights in them, and returns their hashes. */
-  private addWithDescendants(segment: HeaderTree, first: WaitingBlock): string[] {
-    // The list grows while the loop runs over it.
-    const ready = [first]
-    for (const { hash, header, coinbase, position } of ready) {
-      const { height } = withPosition(position, () => segment.add(header))
-      if (segment.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, segment.network))
-      ready.push(...(this.waitingByParent.get(hash) ?? []))
-    }
-    return ready.map(({ hash }) => hash)
+    const isLinked = growing !== undefined && this.waiting.tryToLink(growing, block)
+    if (!isLinked) this.waiting.keep(block)
   }
 
   /**
@@ -374,20 +328,6 @@ export class ChainReader {
   }
 }
 
-/**
- * Adds the block's header, or returns false if its parent is missing. It catches the error instead of looking for the
- * parent first, because `find` would scan the chain for every block.
- */
-function tryToAdd(segment: HeaderTree, { header, position }: WaitingBlock): boolean {
-  try {
-    withPosition(position, () => segment.add(header))
-    return true
-  } catch (error) {
-    if (error instanceof InvalidHeader && error.detail.code === 'unknown-parent') return false
-    throw error
-  }
-}
-
 function mostWorkFirst(a: HeaderTree, b: HeaderTree): number {
   return Number(b.best.work - a.best.work)
 }
@@ -396,16 +336,4 @@ function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {
   const list = lists.get(name)
   if (list === undefined) lists.set(name, [item])
   else list.push(item)
-}
-
-/** Runs a check, and adds the header's or block's location to any error message. */
-function withPosition<T>({ name, entryNumber, offset }: FilePosition, check: () => T): T {
-  try {
-    return check()
-  } catch (error) {
-    const where = `${name}: block ${entryNumber}, at offset ${offset}`
-    if (error instanceof InvalidHeader) throw new InvalidHeader(`${where}: ${error.message}`, error.detail, error)
-    if (error instanceof InvalidBlock) throw new InvalidBlock(`${where}: ${error.message}`, error.detail, error)
-    throw error
-  }
 }

@@ -1,7 +1,7 @@
 import { readWords, SynodError } from '../../core/index.ts'
 import { copyWords, DoubleSha256, hashOfText, hashText, isAtMost } from '../double-sha256.ts'
 import { targetOf, workOf } from '../target.ts'
-import { writeHeader } from './header.ts'
+import { offsets, readBits, readTime, readVersion, writeHeader } from './header.ts'
 import type { Network } from './networks.ts'
 import { isAfterMedian, periodBlocks, requiredBits } from './rules.ts'
 import type { AcceptedHeader } from './rules.ts'
@@ -53,10 +53,6 @@ const newestVersion = 4
 const timewarpMax = 600
 /** A hash is stored as eight 32-bit words. */
 const hashWords = 8
-/** The positions of fields in a serialized header. The version comes first. */
-const previousOffset = 4
-const timeOffset = 68
-const bitsOffset = 72
 
 /**
  * A tree of validated Bitcoin headers, including all forks. `best` is the tip of the chain with the most work. If two
@@ -98,8 +94,8 @@ export class HeaderTree {
     this.heightsKnown = this.fromGenesis || start?.height !== undefined
 
     this.hasher.header(header)
-    const time = timeOf(header, 0)
-    const bits = bitsOf(header, 0)
+    const time = readTime(header)
+    const bits = readBits(header)
     const work = this.checkWork(bits)
 
     const height = this.fromGenesis ? 0 : (start?.height ?? 0)
@@ -112,7 +108,7 @@ export class HeaderTree {
   /** Validates and adds the 80-byte header at offset `from`, or throws `InvalidHeader`. Duplicates are not added. */
   add(bytes: Uint8Array, from = 0): AcceptedHeader {
     const { hasher, parentHashWords } = this
-    readWords(parentHashWords, bytes, from + previousOffset, hashWords)
+    readWords(parentHashWords, bytes, from + offsets.previous, hashWords)
     hasher.header(bytes, from)
 
     // Usually the parent is the header that was added last. Otherwise this header is a duplicate, or is on a fork.
@@ -123,9 +119,9 @@ export class HeaderTree {
       parent = this.lookUpParent()
     }
 
-    const time = timeOf(bytes, from)
-    const bits = bitsOf(bytes, from)
-    this.checkRules(parent, { time, bits, version: versionOf(bytes, from) })
+    const time = readTime(bytes, from)
+    const bits = readBits(bytes, from)
+    this.checkRules(parent, { time, bits, version: readVersion(bytes, from) })
     const work = this.checkWork(bits)
 
     const header = { parent, place: this.size, height: parent.height + 1, time, bits, work: parent.work + work }
@@ -203,7 +199,7 @@ export class HeaderTree {
       throw new InvalidHeader(message, { code: 'wrong-target', expected })
     }
 
-    // Near a root other than the genesis block, some of those 11 blocks are unknown, and this test is skipped.
+    // Near a root other than the genesis block, some of the 11 previous blocks are unknown, and any time passes.
     if (!isAfterMedian(time, parent, fromGenesis))
       throw new InvalidHeader('it is not later than the median of the 11 blocks before it', { code: 'too-early' })
 
@@ -231,7 +227,9 @@ export class HeaderTree {
       const target = targetOf(bits)
       if (target === undefined || target > (targetOf(this.network.limit) ?? 0n))
         throw new InvalidHeader(`${hex(bits)} is not a valid target`, { code: 'wrong-target', expected: undefined })
-      this.difficulty = { bits, target: hashOfText(target.toString(16).padStart(64, '0')), work: workOf(target) }
+
+      const targetAsHash = hashOfText(target.toString(16).padStart(64, '0'))
+      this.difficulty = { bits, target: targetAsHash, work: workOf(target) }
     }
 
     if (isAtMost(this.hasher.hash, this.difficulty.target)) return this.difficulty.work
@@ -251,28 +249,6 @@ export class HeaderTree {
     this.index?.set(hashText(this.hasher.hash), header)
     this.size++
   }
-}
-
-function versionOf(bytes: Uint8Array, from: number): number {
-  return readInt32(bytes, from)
-}
-
-function timeOf(bytes: Uint8Array, from: number): number {
-  return readInt32(bytes, from + timeOffset) >>> 0
-}
-
-function bitsOf(bytes: Uint8Array, from: number): number {
-  return readInt32(bytes, from + bitsOffset) >>> 0
-}
-
-/** Reads a signed little-endian 32-bit integer. */
-function readInt32(bytes: Uint8Array, offset: number): number {
-  return (
-    (bytes[offset] ?? 0) |
-    ((bytes[offset + 1] ?? 0) << 8) |
-    ((bytes[offset + 2] ?? 0) << 16) |
-    ((bytes[offset + 3] ?? 0) << 24)
-  )
 }
 
 function hex(bits: number): string {

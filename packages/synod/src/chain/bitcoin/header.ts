@@ -15,7 +15,7 @@ export interface Header {
 }
 
 /** The position of each field in a serialized header. Numbers are little-endian: hence the `true` arguments below. */
-const offsets = { version: 0, previous: 4, merkleRoot: 36, time: 68, bits: 72, nonce: 76 }
+export const offsets = { version: 0, previous: 4, merkleRoot: 36, time: 68, bits: 72, nonce: 76 }
 
 /** Decodes the 80-byte header at offset `from`, without validating it. */
 export function readHeader(bytes: Uint8Array, from = 0): Header {
@@ -49,6 +49,30 @@ export function headerHash(bytes: Uint8Array): string {
   const hasher = new DoubleSha256()
   hasher.header(bytes)
   return hashText(hasher.hash)
+}
+
+// These three read one field of the header at offset `from`. Unlike `readHeader`, they allocate nothing.
+
+export function readVersion(bytes: Uint8Array, from = 0): number {
+  return readInt32(bytes, from + offsets.version)
+}
+
+export function readTime(bytes: Uint8Array, from = 0): number {
+  return readInt32(bytes, from + offsets.time) >>> 0
+}
+
+export function readBits(bytes: Uint8Array, from = 0): number {
+  return readInt32(bytes, from + offsets.bits) >>> 0
+}
+
+/** Reads a signed little-endian 32-bit integer. */
+function readInt32(bytes: Uint8Array, offset: number): number {
+  return (
+    (bytes[offset] ?? 0) |
+    ((bytes[offset + 1] ?? 0) << 8) |
+    ((bytes[offset + 2] ?? 0) << 16) |
+    ((bytes[offset + 3] ?? 0) << 24)
+  )
 }
 
 /** Reads a hash as eight big-endian 32-bit words, the form in which SHA-256 computes it. */

@@ -1,3 +1,4 @@
+import { present } from '../../core/index.ts'
 import { DoubleSha256, hashOfText, hashText } from '../double-sha256.ts'
 
 /** A Merkle root, and whether the tree contains duplicated nodes. */
@@ -20,7 +21,7 @@ export function merkleRoot(ids: readonly string[]): MerkleRoot {
   while (row.length > 1) {
     const parents: Int32Array[] = []
     for (let i = 0; i < row.length; i += 2) {
-      const left = row[i] ?? zeroHash()
+      const left = present(row[i], 'the index is within the row')
       const right = row[i + 1]
       if (right !== undefined && isSame(left, right)) repeats = true
 
@@ -31,12 +32,9 @@ export function merkleRoot(ids: readonly string[]): MerkleRoot {
     row = parents
   }
 
-  return { root: hashText(row[0] ?? zeroHash()), repeats }
-}
-
-/** Stands in for an element that the compiler cannot know to exist. */
-function zeroHash(): Int32Array {
-  return new Int32Array(8)
+  // An empty list has no tree, and gets a root of zeros.
+  const [root = new Int32Array(8)] = row
+  return { root: hashText(root), repeats }
 }
 
 /** Whether two hashes are equal. */

@@ -42,9 +42,8 @@ export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversi
 
 /** Whether `one` ranks higher, or ranks the same and arrived earlier. */
 function isBetter(one: TurnBlock, other: TurnBlock): boolean {
-  // In this file, `a || b` breaks ties: `b` counts only if the difference `a` is 0.
-  const lead = compareBranches(one, other) || other.arrival - one.arrival
-  return lead > 0
+  const lead = compareBranches(one, other)
+  return lead === 0 ? one.arrival < other.arrival : lead > 0
 }
 
 /**
@@ -54,6 +53,7 @@ function isBetter(one: TurnBlock, other: TurnBlock): boolean {
  */
 export function compareBranches(one: Rank, other: Rank): number {
   const finalityLead = (one.irreversible ?? 0) - (other.irreversible ?? 0)
+  // The first difference that is not 0 decides.
   return compareLocks(one, other) || finalityLead || one.height - other.height
 }
 

@@ -34,17 +34,21 @@ test.each(read('evidence.json') as EvidenceCase[])('$name', ({ votes, evidence, 
 
   const found = cast.flatMap((vote, i) => evidenceAgainst(vote, cast.slice(0, i)))
 
-  expect(found.map((piece) => piece.votes.map((vote) => cast.indexOf(vote)))).toEqual(evidence)
-  expect([...new Set(found.flatMap(({ validators }) => validators))].map(Number)).toEqual(slashed)
+  const conflictingPairs = found.map((piece) => piece.votes.map((vote) => cast.indexOf(vote)))
+  const offenders = new Set(found.flatMap(({ validators }) => validators))
+  expect(conflictingPairs).toEqual(evidence)
+  expect([...offenders].map(Number)).toEqual(slashed)
 })
 
 interface GuardCase {
   readonly name: string
+  /** The registered validators. Default: all. */
   readonly validators?: readonly number[]
   readonly votes: readonly {
     readonly validator: number
     readonly source: number
     readonly target: number
+    /** Stands for the block that the vote is for. */
     readonly data: number
     readonly expect: string
   }[]
@@ -62,7 +66,8 @@ test.each(read('signing-guard.json') as GuardCase[])('$name', ({ votes, validato
     const verdict = isRegistered ? judgeVote(vote, history) : 'unregistered'
 
     // Lighthouse writes its verdicts in camel case.
-    expect(verdict.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())).toBe(expected)
+    const inCamelCase = verdict.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())
+    expect(inCamelCase).toBe(expected)
     if (verdict === 'ok') history.push(vote)
   }
 })

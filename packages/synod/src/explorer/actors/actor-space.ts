@@ -1,21 +1,23 @@
 import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
-import { Interner } from '../interner.ts'
-import { PairMap } from '../pair-map.ts'
 import type { Happening, Scene, Shows } from '../scene.ts'
 import type { Independence, Property, Space } from '../space.ts'
-import { Symmetry } from '../symmetry.ts'
 import type { Counter } from './budget.ts'
 import { checkSystem, hasLiveness } from './check-system.ts'
 import { commutation } from './commutation.ts'
+import { dueEvents } from './due-events.ts'
 import { eventId, eventKind, kindOf, subjectOf } from './event-ids.ts'
-import { describeStep, ExcludedEvents, followSteps } from './event-selection.ts'
-import type { LostRecords, NodeEvent } from './image.ts'
-import { IrrelevanceCheck, IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
-import { NamesMatter } from './names.ts'
-import { createNetwork, type Network } from './network.ts'
+import { ExcludedEvents, followSteps } from './event-selection.ts'
+import { describeEvent, fateOfMessage } from './event-texts.ts'
+import { Histories } from './histories.ts'
+import { IrrelevanceCheck } from './irrelevance-check.ts'
+import { IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
+import { describeLeftOut } from './left-out.ts'
+import { createNetwork, slotsOfNetwork } from './create-network.ts'
+import type { Network } from './network.ts'
 import { PropertyChecker } from './property-checker.ts'
-import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, System } from './system.ts'
+import { createSymmetry } from './system-symmetry.ts'
+import type { Envelope, EnvironmentOf, MessageOf, Participant, System } from './system.ts'
 import { Transitions, type Transition } from './transitions.ts'
 
 /**
@@ -64,9 +66,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
    * (`System.before`). Those steps may use any event, so this field is unset while they run.
    */
   private excluded: ExcludedEvents | undefined
-  private readonly histories = new Interner<History>()
-  /** Maps a history and the outputs of an event to the next history. */
-  private readonly nextHistories = new PairMap()
+  private readonly histories: Histories<History>
   private readonly historySlot: number
   private readonly budgetSlot: number
   /** The index at which a state's bit set of envelopes begins. */
@@ -89,17 +89,16 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const nodeCount = system.nodes.length
     this.system = system
     this.transitions = new Transitions(system)
-    this.historySlot = nodeCount
-    this.budgetSlot = nodeCount + 1
+    const { envelopes, outputs, renamings } = this.transitions
+    this.histories = new Histories(system.history, outputs, renamings)
 
-    // The network must know where the bit set begins, but that depends on how many slots the network itself takes. So a
-    // throwaway network with a dummy layout is created first, only to read that number.
-    const { envelopes } = this.transitions
+    this.historySlot = nodeCount
+    this.budgetSlot = this.historySlot + 1
+    const firstNetworkSlot = this.budgetSlot + 1
     const pairCount = nodeCount * nodeCount
-    const firstSlot = nodeCount + 2
-    const { slots } = createNetwork(system.network, { firstSlot: 0, bitsStart: 0 }, envelopes, pairCount)
-    this.bitsStart = firstSlot + slots
-    this.network = createNetwork(system.network, { firstSlot, bitsStart: this.bitsStart }, envelopes, pairCount)
+    this.bitsStart = firstNetworkSlot + slotsOfNetwork(system.network, pairCount)
+    const layout = { firstSlot: firstNetworkSlot, bitsStart: this.bitsStart }
+    this.network = createNetwork(system.network, layout, envelopes, pairCount)
 
     // An idle delivery must take the message out of the network in three cases:
     // - In a queue, the message would block those behind it.
@@ -108,7 +107,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     //   in flight would get a second chance, which it does not have in reality.
     this.countsIdleDeliveries = this.network.hasQueues || system.everyDelivery === true || hasLiveness(system)
 
-    this.checker = new PropertyChecker(system, this.transitions, this.histories)
+    this.checker = new PropertyChecker(system, this.transitions, this.histories.ids)
     this.properties = this.checker.properties
 
     if (system.dead !== undefined) {
@@ -118,16 +117,12 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
 
     this.next = new Int32Array(this.bitsStart)
-    const symmetry = system.symmetric === true ? this.symmetryOf(system) : undefined
-    this.representative = symmetry && ((state) => symmetry.canonical(state))
-    this.independence = commutation(system, this.transitions)
-
-    if (system.history !== undefined) {
-      // The first history to be interned gets ID 0. A new state is filled with zeros, so it starts with that history.
-      const { initial } = system.history
-      this.checkHistorySymmetry(initial, () => initial)
-      this.histories.number(initial)
+    if (system.symmetric === true) {
+      const symmetry = createSymmetry(system, this.transitions, this.histories.ids, this.bitsStart)
+      this.representative = (state) => symmetry.canonical(state)
     }
+    this.independence = commutation(system, this.transitions)
+    this.histories.addInitial()
   }
 
   get nodes(): readonly NodeId[] {
@@ -194,13 +189,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const { excluded } = this
     if (excluded === undefined) return state
 
-    const findExcluded = (): number | undefined => {
-      const count = this.listDeliverable(state)
-      return this.deliverable.slice(0, count).find((id) => excluded.has(eventId(eventKind.delivery, id)))
-    }
-    for (let envelope = findExcluded(); envelope !== undefined; envelope = findExcluded())
+    for (;;) {
+      const envelope = this.deliverableIn(state).find((id) => excluded.has(eventId(eventKind.delivery, id)))
+      if (envelope === undefined) return state
       this.network.lose(state, envelope)
-    return state
+    }
   }
 
   /** Visits each state that one event leads to. `next` is a reused array, so a caller that keeps it must copy it. */
@@ -211,8 +204,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       return
     }
 
-    const count = this.listDeliverable(state)
-    irrelevanceCheck.checkState(state, this.deliverable.slice(0, count))
+    irrelevanceCheck.checkState(state, this.deliverableIn(state))
     this.expand(state, (next, event) => {
       irrelevanceCheck.checkSuccessor(next)
       visit(next, event)
@@ -258,24 +250,13 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return this.checker.check(state, open, sent)
   }
 
-  /**
-   * Returns the events that are _due_, which means that a fair run cannot postpone them forever: the delivery of each
-   * message whose recipient is up, and some local events.
-   */
+  /** Returns the events that a fair run cannot postpone forever, for liveness checks. */
   due(state: Int32Array): readonly number[] {
-    const { transitions, deliverable } = this
-    const count = this.listDeliverable(state)
-    // A delivery to a node that is down has no transitions.
-    const isRecipientUp = (envelope: number): boolean =>
-      transitions.deliveryTransitions(state[transitions.envelopes.to(envelope)] ?? 0, envelope).length > 0
-
-    const spent = state[this.budgetSlot] ?? 0
-    const local = this.system.nodes.flatMap((_, slot) => dueLocalEvents(transitions, state[slot] ?? 0, spent))
-    const deliveries = deliverable.slice(0, count).filter(isRecipientUp)
-    return [
-      ...deliveries.map((envelope) => eventId(eventKind.delivery, envelope)),
-      ...local.map((localEvent) => eventId(eventKind.local, localEvent)),
-    ]
+    return dueEvents(this.transitions, {
+      components: this.system.nodes.map((_, slot) => state[slot] ?? 0),
+      deliverable: this.deliverableIn(state),
+      spent: state[this.budgetSlot] ?? 0,
+    })
   }
 
   /** Describes how the state decides the property with this index. */
@@ -284,15 +265,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   eventText(event: number): string {
-    const { transitions } = this
-    const kind = kindOf(event)
-    const subject = subjectOf(event)
-    if (kind === eventKind.delivery) return wording.delivery(transitions.envelopes.value(subject))
-    if (kind === eventKind.loss) return wording.loss(transitions.envelopes.value(subject))
-    if (kind === eventKind.duplicate) return wording.duplicate(transitions.envelopes.value(subject))
-
-    const local = transitions.localEvent(subject)
-    return wording.local(transitions.nodeAt(local.slot), local.event, this.system.bounds?.inputs ?? [])
+    return describeEvent(event, this.transitions, this.system.bounds?.inputs)
   }
 
   /** Describes an event for display, together with its message, if it has one. */
@@ -310,7 +283,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const messages = this.inFlight(state)
     if (this.system.history === undefined) return { nodes, messages }
 
-    return { nodes, messages, history: this.histories.value(state[this.historySlot] ?? 0) }
+    return { nodes, messages, history: this.histories.ids.value(state[this.historySlot] ?? 0) }
   }
 
   /** Returns the node on which an event happens, or undefined for the loss of a message. */
@@ -333,37 +306,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   /** Lists, for the search's report, the behavior that the search has not explored. */
   leftOut(): readonly string[] {
-    const { transitions } = this
-    const { bounds = {}, before: openingSteps = [] } = this.system
-
-    const notExplored = transitions.budget.leftOut()
-    if (openingSteps.length > 0)
-      notExplored.push(`runs that begin otherwise than: ${openingSteps.map(describeStep).join('; ')}`)
-    if (bounds.excluded !== undefined) notExplored.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
-
-    if (this.skippedTransitions > 0)
-      notExplored.push(`${this.skippedTransitions} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
-
-    if (bounds.crashes === undefined || bounds.crashes === 0) {
-      const exception =
-        bounds.damage === undefined ? '' : `, except that ${bounds.damage.node} may restart once with a damaged disk`
-      notExplored.push(`crashes${exception}`)
-    }
-    if (this.system.recovers === false) notExplored.push('restarts')
-
-    // A search without losses usually misses nothing, because it has runs that never deliver a message. A liveness
-    // check ignores those runs as unfair, so it really leaves losses out.
-    if (bounds.losses === undefined && hasLiveness(this.system)) notExplored.push('losses')
-    else if (bounds.losses === undefined)
-      notExplored.push('losses, but for this: a message that is never delivered is as good as lost')
-    if (this.system.network !== 'duplicating' && transitions.budget.duplicate === undefined)
-      notExplored.push('messages that arrive twice')
-
-    // `firesText` is the system's own description of the timeouts that its bounds prevent.
-    if (bounds.firesText !== undefined) notExplored.push(bounds.firesText)
-    if (this.system.sync === 'at once') notExplored.push('disks that are late: what is persisted is durable at once')
-
-    return notExplored
+    return describeLeftOut(this.system, this.transitions.budget, this.skippedTransitions)
   }
 
   statistics(): Readonly<Record<string, number>> {
@@ -373,7 +316,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       transitions: lookups,
       'node states': size,
       messages: envelopes.size,
-      histories: this.histories.size,
+      histories: this.histories.ids.size,
       situations: this.checker.situations,
     }
   }
@@ -389,6 +332,12 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const sorted = deliverable.slice(0, count).toSorted((a, b) => deliveryOrder(envelopes.value(a), envelopes.value(b)))
     for (const [i, envelope] of sorted.entries()) deliverable[i] = envelope
     return count
+  }
+
+  /** Like `listDeliverable`, but returns the envelopes in a new array. */
+  private deliverableIn(state: Int32Array): number[] {
+    const count = this.listDeliverable(state)
+    return this.deliverable.slice(0, count)
   }
 
   /** Visits the successors by the local events of one node. */
@@ -491,7 +440,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const previousComponent = this.next[slot] ?? 0
     this.next[slot] = component
     // `outputs` is the ID of the node's calls to `decide` and the like, or -1 if it made none.
-    if (outputs >= 0) this.recordOutputs(outputs)
+    if (outputs >= 0) this.next[this.historySlot] = this.histories.after(this.next[this.historySlot] ?? 0, outputs)
 
     const { envelopesToDrop, network } = this
     // The node's change may have made messages irrelevant that are already in flight.
@@ -505,132 +454,9 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
   }
 
-  /** Adds an event's outputs to the next state's history. */
-  private recordOutputs(outputs: number): void {
-    if (this.system.history === undefined) return
-
-    const before = this.next[this.historySlot] ?? 0
-    const after = this.nextHistories.get(before, outputs)
-    // The cache returns -1 if it has no entry.
-    this.next[this.historySlot] = after < 0 ? this.computeHistory(this.system.history, before, outputs) : after
-  }
-
-  /** Returns the ID of the history that results from adding `outputs` to the history `before`, and caches it. */
-  private computeHistory(history: HistoryFold<History>, before: number, outputs: number): number {
-    const calls = this.transitions.outputs.value(outputs)
-    const past = this.histories.value(before)
-
-    // The computation takes a renaming of the nodes, so that the symmetry check can repeat it under other names.
-    const compute = (rename: <T>(value: T) => T): History => rename(calls).reduce(history.record, rename(past))
-    const recorded = compute((value) => value)
-    this.checkHistorySymmetry(recorded, compute)
-
-    const after = this.histories.number(recorded)
-    this.nextHistories.set(before, outputs, after)
-    return after
-  }
-
-  /**
-   * Symmetry reduction requires that the history does not depend on node names: renaming the nodes and then computing
-   * the history must give the same result as renaming the computed `history`. Without the reduction, this does nothing.
-   */
-  private checkHistorySymmetry(history: History, compute: (rename: <T>(value: T) => T) => History): void {
-    for (const names of this.transitions.renamings) {
-      const ofRenamedNodes = compute((value) => names.rename(value))
-      if (encode(ofRenamedNodes) !== encode(names.rename(history)))
-        throw new NamesMatter('symmetry cannot be used: the history depends on node names')
-    }
-  }
-
-  /**
-   * Builds the symmetry reduction. For each permutation of the node names, `Symmetry` needs three functions: where a
-   * slot moves to (`slot`), what the ID in a slot becomes (`component`), and what an envelope becomes (`item`).
-   */
-  private symmetryOf({ network }: System<P, Env, History>): Symmetry {
-    if (network !== 'set' && network !== 'multiset')
-      throw new RangeError(`symmetry requires a set or multiset network, not ${network}`)
-
-    const { transitions, histories, historySlot } = this
-    const renamings = transitions.renamings.map((names) => {
-      return {
-        slot: (slot: number) => names.slot(slot),
-        component: (id: number, slot: number) => {
-          const isNodeSlot = slot < historySlot
-          if (isNodeSlot) return transitions.component(names.slot(slot), names.image(transitions.image(id)))
-
-          // The budget and an absent history contain no names.
-          if (slot > historySlot || histories.size === 0) return id
-          return histories.number(names.rename(histories.value(id)))
-        },
-        item: (envelope: number) => transitions.envelopes.renamed(envelope, names),
-      }
-    })
-
-    return new Symmetry(this.bitsStart, renamings)
-  }
-
   private inFlight(state: Int32Array): Envelope<MessageOf<P>>[] {
     const list: number[] = []
     const count = this.network.listDeliverable(state, list)
     return list.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))
   }
-}
-
-/** What a delivery, a loss or a duplication does with its message. */
-function fateOfMessage(event: number): 'delivered' | 'lost' | 'doubled' {
-  const kind = kindOf(event)
-  if (kind === eventKind.loss) return 'lost'
-  return kind === eventKind.duplicate ? 'doubled' : 'delivered'
-}
-
-/**
- * Returns the local events of a node that a fair run cannot postpone forever: timeouts, syncs, restarts, and the client
- * inputs that the used budget (`spent`) still allows.
- *
- * A timeout is due even if the bounds keep the timer from firing. Otherwise a run that stops only because of a bound
- * would have no due event, and would be mistaken for a deadlock.
- */
-function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
-  transitions: Transitions<P, Env, History>,
-  component: number,
-  spent: number,
-): number[] {
-  const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number, counter }) => {
-    const { type } = transitions.localEvent(number).event
-    if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
-    return type === 'sync' || type === 'restart'
-  })
-
-  // An event that may have no effect (`idle`) is not due, because a fair run could repeat it forever in the same state.
-  const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map(({ number }) => number)]
-  return candidates.filter(
-    (localEvent) => !transitions.localTransitions(component, localEvent).some(({ idle }) => idle),
-  )
-}
-
-/** The texts of events. Replay files identify events by these texts, so they must not change. */
-const wording = {
-  delivery: ({ from, to, message }: Envelope<unknown>): string => `${to} receives ${encode(message)} from ${from}`,
-  duplicate: (envelope: Envelope<unknown>): string => `${wording.delivery(envelope)}, and not for the last time`,
-  loss: ({ from, to, message }: Envelope<unknown>): string => `${encode(message)} from ${from} to ${to} is lost`,
-  records: ({ count, later }: LostRecords): string =>
-    later === 0 ? `its newest ${count} records` : `the ${count} records before its newest ${later}`,
-  local: (node: NodeId, event: NodeEvent<unknown>, inputs: readonly { readonly name: string }[]): string => {
-    switch (event.type) {
-      case 'timeout':
-        return `${node}: the timer ${event.timer} fires`
-      case 'input':
-        return `${node} is asked to ${inputs[event.input]?.name ?? ''}`
-      case 'sync':
-        return `${node}: what was written is durable`
-      case 'crash':
-        return `${node} crashes`
-      case 'restart':
-        return `${node} starts`
-      case 'damage':
-        return `${node} restarts without ${wording.records(event)}`
-      case 'deliver':
-        return wording.delivery({ from: event.from, to: node, message: event.message })
-    }
-  },
 }

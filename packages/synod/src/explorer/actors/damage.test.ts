@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { Environment, Protocol } from '../../core/index.ts'
 import { search } from '../search/search.ts'
 import { ActorSpace } from './actor-space.ts'
-import type { Damage, SituationNode, System } from './system.ts'
+import type { SituationNode } from './system-properties.ts'
+import type { Damage, System } from './system.ts'
 
 // Goal: a search tries every loss of records that `bounds.damage` allows, and no other. Method: nodes that write three
 // records at their first start, and list what each later start reads.
@@ -67,7 +68,7 @@ describe('a damaged node', () => {
     expect(disks).toEqual(['a 0123', 'a 012?', 'a 01?', 'a 0?', 'b 0123'])
   })
 
-  test('is reported as the exception if no other crash is explored', () => {
+  test('is mentioned in the list of what the search leaves out, if no other crash is explored', () => {
     const space = new ActorSpace({
       nodes: ['a', 'b'],
       network: 'set',
@@ -82,7 +83,8 @@ describe('a damaged node', () => {
   test('may lose records in the middle, if the bounds allow gaps', () => {
     const disks = observe({ bounds: { damage: { ...damage, gaps: true } } }, ({ durable }) => durable.read)
 
-    expect(disks.filter((disk) => /\?\d/.test(disk))).toEqual(['a 01?3', 'a 0?23', 'a 0?3'])
+    const hasRecordAfterLoss = (disk: string): boolean => /\?\d/.test(disk)
+    expect(disks.filter(hasRecordAfterLoss)).toEqual(['a 01?3', 'a 0?23', 'a 0?3'])
   })
 
   test('shows properties what its disk held before', () => {

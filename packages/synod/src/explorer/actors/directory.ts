@@ -109,7 +109,9 @@ export class Directory<Message> implements Envelopes {
     this.isCopyById.push(false)
 
     // Set bit `id` in the pair's bit set, which has 32 bits per word.
-    const bits = (this.envelopesByPair[this.pair(id)] ??= [])
+    const pair = this.pair(id)
+    this.envelopesByPair[pair] ??= []
+    const bits = this.envelopesByPair[pair]
     const word = id >>> 5
     while (bits.length <= word) bits.push(0)
     bits[word] = (bits[word] ?? 0) | (1 << (id & 31))

@@ -1,37 +1,12 @@
-import {
-  AssertionFailed,
-  notPromise,
-  present,
-  violationOf,
-  type Environment,
-  type NodeId,
-  type TimerName,
-} from '../../core/index.ts'
+import { AssertionFailed, notPromise, present, violationOf, type NodeId } from '../../core/index.ts'
 import { copy, encode } from '../encoding.ts'
-import {
-  unordered,
-  type Disk,
-  type Image,
-  type LostRecords,
-  type NodeEvent,
-  type Outcome,
-  type Outgoing,
-} from './image.ts'
-import type {
-  DurableOf,
-  EnvironmentOf,
-  MessageOf,
-  Output,
-  Participant,
-  SituationNode,
-  StateOf,
-  System,
-} from './system.ts'
+import type { Disk, ImageOf, LostRecords, NodeEvent, Outcome, Outgoing, Up } from './image.ts'
+import { advanceToNextCombination, Recorder, type Choice } from './recorder.ts'
+import type { SituationNode } from './system-properties.ts'
+import type { DurableOf, EnvironmentOf, MessageOf, Participant, StateOf, System } from './system.ts'
 
-type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 type OutcomeOf<P extends Participant> = Outcome<StateOf<P>, MessageOf<P>, DurableOf<P>>
 type DiskOf<P extends Participant> = Disk<StateOf<P>, DurableOf<P>>
-type Up<P extends Participant> = Extract<ImageOf<P>, { phase: 'up' }>
 
 /** The name under which a failed assertion in a handler is reported. */
 export const failedAssertion = 'assertions'
@@ -260,100 +235,4 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 /** The part of an image that survives a crash. */
 function diskOf<State, Durable>({ durable, journal, beforeDamage }: Disk<State, Durable>): Disk<State, Durable> {
   return { durable, journal, beforeDamage }
-}
-
-/** A random choice, and the alternative that was taken. */
-interface Choice {
-  readonly alternatives: number
-  readonly chosen: number
-}
-
-/**
- * Changes `choices` in place, like an odometer: increments the last choice that has another alternative, and drops the
- * choices after it. For example, two coin tosses go from 0, 1 to just 1. Returns false if no combination is left.
- */
-function advanceToNextCombination(choices: Choice[]): boolean {
-  for (let last = choices.pop(); last !== undefined; last = choices.pop()) {
-    const chosen = last.chosen + 1
-    if (chosen >= last.alternatives) continue
-    choices.push({ alternatives: last.alternatives, chosen })
-    return true
-  }
-  return false
-}
-
-/** Records the effects that a handler requests, in their order. */
-class Recorder<P extends Participant> implements Environment<MessageOf<P>, DurableOf<P>> {
-  readonly self: NodeId
-  sent: Outgoing<MessageOf<P>>[] = []
-  outputs: Output[] = []
-  /** The random choices that this run has made so far. */
-  choices: Choice[] = []
-  private timers = new Set<TimerName>()
-  private unsynced: DurableOf<P>[] = []
-  /** Messages that wait until the records persisted before them are durable. */
-  private held: Outgoing<MessageOf<P>>[] = []
-  /** The choices that this run must repeat. */
-  private prescribed: readonly Choice[] = []
-
-  /**
-   * `abilities` names further methods for the protocol to call, such as `decide`. Each call is recorded as an output.
-   */
-  constructor(self: NodeId, abilities: readonly string[]) {
-    this.self = self
-    for (const call of abilities)
-      Object.assign(this, {
-        [call]: (...args: unknown[]) => this.outputs.push({ node: self, call, arguments: args }),
-      })
-  }
-
-  /** Prepares for a handler run that starts from this image. */
-  begin({ timers, unsynced, held }: Up<P>, choices: readonly Choice[]): void {
-    this.sent = []
-    this.outputs = []
-    this.choices = []
-    this.timers = new Set(timers)
-    this.unsynced = [...unsynced]
-    this.held = [...held]
-    this.prescribed = choices
-  }
-
-  pendingEffects(): Pick<Up<P>, 'timers' | 'unsynced' | 'held'> {
-    return { timers: [...this.timers].toSorted(), unsynced: this.unsynced, held: unordered(this.held) }
-  }
-
-  persist(record: DurableOf<P>): void {
-    this.unsynced.push(record)
-  }
-
-  /** A message must not leave before the records that were persisted ahead of it are durable. */
-  send(to: NodeId, message: MessageOf<P>): void {
-    if (this.unsynced.length === 0) this.sendAhead(to, message)
-    else this.held.push({ to, message })
-  }
-
-  /** Sends without waiting for the disk. */
-  sendAhead(to: NodeId, message: MessageOf<P>): void {
-    this.sent.push({ to, message })
-  }
-
-  setTimer(timer: TimerName): void {
-    this.timers.add(timer)
-  }
-
-  clearTimer(timer: TimerName): void {
-    this.timers.delete(timer)
-  }
-
-  now(): never {
-    throw new TypeError(
-      `${this.self} called env.now(), but the model checker has no clock: use a timer, or pass your own \`now\` in \`make\``,
-    )
-  }
-
-  choose(alternatives: number): number {
-    const chosen = this.prescribed[this.choices.length]?.chosen ?? 0
-    this.choices.push({ alternatives, chosen })
-    return chosen
-  }
 }

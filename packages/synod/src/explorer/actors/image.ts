@@ -3,7 +3,7 @@
 
 import type { NodeId, TimerName } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
-import type { Output } from './system.ts'
+import type { DurableOf, MessageOf, Output, Participant, StateOf } from './system.ts'
 
 /** A message that a node sends, with its recipient. */
 export interface Outgoing<Message> {
@@ -42,6 +42,11 @@ export type Image<State, Message, Durable> =
   | (Disk<State, Durable> & { readonly phase: 'down' })
   /** A handler has failed an assertion or violated a property, as `text` describes. The node takes no further steps. */
   | (Disk<State, Durable> & { readonly phase: 'failed'; readonly property: string; readonly text: string })
+
+/** The image of a node that runs the protocol `P`. */
+export type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
+/** The image of such a node while it is up. */
+export type Up<P extends Participant> = Extract<ImageOf<P>, { phase: 'up' }>
 
 /** Consecutive records that a node loses. */
 export interface LostRecords {

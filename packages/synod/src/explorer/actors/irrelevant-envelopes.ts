@@ -1,4 +1,3 @@
-import { encode } from '../encoding.ts'
 import { underAllRenamings } from './names.ts'
 import type { EnvironmentOf, Participant, StateOf, System } from './system.ts'
 import type { Transition, Transitions } from './transitions.ts'
@@ -118,49 +117,5 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
       )
     const mayCrash = (system.bounds?.crashes ?? 0) !== 0
     return isDeadIn(node.state) && (!mayCrash || isDeadIn(node.durable))
-  }
-}
-
-/** Thrown by a search with `System.prove` if a message that `System.dead` selected has an effect after all. */
-export class NotIrrelevant extends Error {
-  override readonly name = 'NotIrrelevant'
-}
-
-/**
- * Verifies `System.dead` instead of trusting it. A message that it calls irrelevant must have no effect when delivered,
- * and must stay irrelevant after every event. The search calls `checkState`, and then `checkSuccessor` for each
- * successor of that state.
- */
-export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P>, History> {
-  private readonly transitions: Transitions<P, Env, History>
-  private readonly irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>
-  /** The irrelevant envelopes in the state that `checkState` saw last. */
-  private irrelevant: readonly number[] = []
-
-  constructor(transitions: Transitions<P, Env, History>, irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>) {
-    this.transitions = transitions
-    this.irrelevantEnvelopes = irrelevantEnvelopes
-  }
-
-  /** Throws `NotIrrelevant` if one of the deliverable envelopes is irrelevant, but its delivery has an effect. */
-  checkState(state: Int32Array, deliverable: readonly number[]): void {
-    const { envelopes } = this.transitions
-    this.irrelevant = deliverable.filter((envelope) => this.irrelevantEnvelopes.has(state, envelope))
-    for (const envelope of this.irrelevant) {
-      const outcomes = this.transitions.deliveryTransitions(state[envelopes.to(envelope)] ?? 0, envelope)
-      if (outcomes.some(({ idle }) => !idle)) throw new NotIrrelevant(this.text(envelope, 'its delivery has an effect'))
-    }
-  }
-
-  /** Throws `NotIrrelevant` if an envelope that was irrelevant before the event is no longer irrelevant in `next`. */
-  checkSuccessor(next: Int32Array): void {
-    for (const envelope of this.irrelevant)
-      if (!this.irrelevantEnvelopes.has(next, envelope))
-        throw new NotIrrelevant(this.text(envelope, 'it became relevant again'))
-  }
-
-  private text(envelope: number, why: string): string {
-    const { from, to, message } = this.transitions.envelopes.value(envelope)
-    return `${encode(message)} from ${from} to ${to} was said to be dead, but ${why}`
   }
 }

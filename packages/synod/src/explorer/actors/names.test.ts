@@ -51,6 +51,7 @@ type Tossing = System<Tosser, Env, Past>
 const tossing: Tossing = {
   nodes: ['a', 'b'],
   make: (env) => new Tosser(env),
+  // Each call of `env.decide` is passed to `history.record`.
   abilities: ['decide'],
   network: 'set',
   history: {
@@ -65,8 +66,8 @@ const orderProperty: Tossing['properties'] = [
     kind: 'always',
     name: 'coin 0 never decides before the other coin',
     broken: ({ nodes, history: { latestFirst } }) => {
-      const coins = latestFirst.map((id) => nodes.find((node) => node.id === id)?.state.coin)
-      return coins[0] === 1 && coins[1] === 0 ? `${String(latestFirst[1])} came first` : undefined
+      const [later, earlier] = latestFirst.map((id) => nodes.find((node) => node.id === id))
+      return earlier?.state.coin === 0 && later?.state.coin === 1 ? `${earlier.id} came first` : undefined
     },
   },
 ]
@@ -85,41 +86,12 @@ test('symmetry reduction preserves the order of node lists', () => {
   expect(reduced.states).toBeLessThan(full.states)
 })
 
-describe('symmetry is refused', () => {
-  const initial: Past = { latestFirst: [] }
-  test.each<[string, Partial<Tossing>]>([
-    ['if a property depends on names', { properties: [violatedIf(({ latestFirst: [node] }) => node === 'b')] }],
-    [
-      'if a property depends on the order of the nodes',
-      { properties: [{ kind: 'sometimes', name: 'first', seen: ({ nodes: [node] }) => node?.state.coin === 1 }] },
-    ],
-    [
-      'if the history records only some of the nodes',
-      { history: { initial, record: (past, { node }) => (node === 'a' ? past : { latestFirst: [node] }) } },
-    ],
-    [
-      'if the initial history contains a name',
-      { history: { initial: { latestFirst: ['a'] }, record: (past) => past } },
-    ],
-    ['if a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: createSelfAware }],
-    [
-      'if a timer fires only on some nodes',
-      { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: createSelfAware },
-    ],
-    // `sets` names the fields that hold sorted lists of nodes. But `latestFirst` is ['b', 'a'] if a decides first.
-    ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],
-  ])('%s', (_, change) => {
-    expect(() => explore(change)).not.toThrow()
-    expect(() => explore({ ...change, symmetric: true })).toThrow(NamesMatter)
-  })
-})
-
 /** An invariant on the history. */
 function violatedIf(broken: (past: Past) => boolean): NonNullable<Tossing['properties']>[number] {
   return { kind: 'always', name: 'first', brokenHistory: (past) => (broken(past) ? 'broken' : undefined) }
 }
 
-/** Creates a node whose state contains its own name. */
+/** Creates a node whose `seen` contains its own name. */
 function createSelfAware(env: Env, self: NodeId): Tosser {
   const node = new Tosser(env)
   node.start = () => {
@@ -128,3 +100,40 @@ function createSelfAware(env: Env, self: NodeId): Tosser {
   }
   return node
 }
+
+describe('symmetry is refused', () => {
+  const initial: Past = { latestFirst: [] }
+  test.each<{ why: string; change: Partial<Tossing> }>([
+    {
+      why: 'a property depends on names',
+      change: { properties: [violatedIf(({ latestFirst: [node] }) => node === 'b')] },
+    },
+    {
+      why: 'a property depends on the order of the nodes',
+      change: {
+        properties: [{ kind: 'sometimes', name: 'first', seen: ({ nodes: [node] }) => node?.state.coin === 1 }],
+      },
+    },
+    {
+      why: 'the history records only some of the nodes',
+      change: { history: { initial, record: (past, { node }) => (node === 'a' ? past : { latestFirst: [node] }) } },
+    },
+    {
+      why: 'the initial history contains a name',
+      change: { history: { initial: { latestFirst: ['a'] }, record: (past) => past } },
+    },
+    {
+      why: 'a bound depends on names',
+      change: { bounds: { within: ({ seen }) => !seen.includes('a') }, make: createSelfAware },
+    },
+    {
+      why: 'a timer fires only on some nodes',
+      change: { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: createSelfAware },
+    },
+    // `sets` names the fields that hold sorted lists of nodes. But `latestFirst` is ['b', 'a'] if a decides first.
+    { why: 'a field that is declared a set is not sorted', change: { sets: ['latestFirst'] } },
+  ])('if $why', ({ change }) => {
+    expect(() => explore(change)).not.toThrow()
+    expect(() => explore({ ...change, symmetric: true })).toThrow(NamesMatter)
+  })
+})

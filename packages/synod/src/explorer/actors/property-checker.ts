@@ -1,22 +1,11 @@
 import { notPromise, present, violationOf } from '../../core/index.ts'
-import { Fingerprints } from '../fingerprints.ts'
 import type { Interner } from '../interner.ts'
-import { OutOfMemory } from '../memory.ts'
-import { Numbers } from '../numbers.ts'
 import { checkPropertyCount, type Property } from '../space.ts'
 import { NamesMatter, type Names } from './names.ts'
 import { failedAssertion } from './handler-runner.ts'
-import type {
-  Envelope,
-  EnvironmentOf,
-  MessageOf,
-  Participant,
-  Situation,
-  SituationNode,
-  StateOf,
-  System,
-  SystemProperty,
-} from './system.ts'
+import { SituationCache } from './situation-cache.ts'
+import type { Situation, SituationNode, SystemProperty } from './system-properties.ts'
+import type { Envelope, EnvironmentOf, MessageOf, Participant, StateOf, System } from './system.ts'
 import type { Transitions } from './transitions.ts'
 
 /**
@@ -54,18 +43,11 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly builtInNames: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
   private readonly histories: Interner<History>
-  /** Assigns an index to each situation. */
-  private readonly knownSituations = new Fingerprints()
-  /** Set when the cache runs out of memory. All later states are checked without it. */
-  private isCacheFull = false
-  /** For each known situation, the properties that it decides. */
-  private readonly decidedBySituation = new Numbers()
-  /** For each known situation, the properties that were open when it was checked. Only those were evaluated. */
-  private readonly checkedMasks = new Numbers()
+  private readonly situationCache: SituationCache
   /** For each history, the properties that it decides. */
   private readonly decidedByHistory: number[] = []
-  /** A reused buffer for the IDs that make up a situation: one for each node, and a last one for the history. */
-  private readonly situationIds: Int32Array
+  /** The index of the history's ID in a state. The IDs before it belong to the nodes. */
+  private readonly historySlot: number
   /** The history of every state in a system that records none, or has recorded nothing yet. */
   private readonly initialHistory: History
   /** The properties that read the messages in flight. */
@@ -94,7 +76,8 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     this.transitions = transitions
     this.originalAndRenamings = [undefined, ...transitions.renamings]
     this.histories = histories
-    this.situationIds = new Int32Array(system.nodes.length + 1)
+    this.historySlot = system.nodes.length
+    this.situationCache = new SituationCache(system.nodes.length, (state, open) => this.evaluateSituation(state, open))
     this.initialHistory = system.history?.initial as History
 
     const maskOfPropertiesWith = (key: string): number =>
@@ -106,7 +89,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** The number of distinct situations so far. */
   get situations(): number {
-    return this.knownSituations.size
+    return this.situationCache.size
   }
 
   /** Whether some open property needs the messages in flight, which the caller must then decode for `check`. */
@@ -116,12 +99,16 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Returns the open properties that a state decides. `sent` lists its messages in flight, if `readsNetwork(open)`. */
   check(state: Int32Array, open: number, sent: readonly Envelope<MessageOf<P>>[]): number {
-    const history = state[this.situationIds.length - 1] ?? 0
-    let decided = (this.decidedByHistory[history] ??= this.checkHistory(history))
+    const history = state[this.historySlot] ?? 0
+    this.decidedByHistory[history] ??= this.checkHistory(history)
+    let decided = this.decidedByHistory[history]
+
     // Until some node has failed anywhere in the search, no state can contain a failed one.
     if (this.transitions.anyFailed) decided |= this.checkFailures(state)
     if (this.readsNetwork(open)) decided |= this.checkNetwork(sent)
-    if ((open & this.situationMask) !== 0) decided |= this.checkSituation(state, open)
+
+    const openOnSituation = open & this.situationMask
+    if (openOnSituation !== 0) decided |= this.situationCache.check(state, openOnSituation)
     return decided & open
   }
 
@@ -148,73 +135,25 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private checkNetwork(sent: readonly Envelope<MessageOf<P>>[]): number {
     return this.decideEach(this.networkMask, (property, renaming) => {
       if (!('sent' in property)) return false
-      return sent.some(({ message }) =>
-        notPromise(
-          property.sent(renaming === undefined ? message : renaming.rename(message)),
-          'the property',
-          property.name,
-        ),
-      )
+      return sent.some(({ message }) => {
+        const renamed = renaming === undefined ? message : renaming.rename(message)
+        return notPromise(property.sent(renamed), 'the property', property.name)
+      })
     })
   }
 
   private checkHistory(historyId: number): number {
     return this.decideEach(this.historyMask, (property, renaming) => {
       if (!('brokenHistory' in property)) return false
-      const violation = violationOf(
-        property.brokenHistory(this.history(historyId, renaming)),
-        'the property',
-        property.name,
-      )
-      return violation !== undefined
+      const history = this.history(historyId, renaming)
+      return violationOf(property.brokenHistory(history), 'the property', property.name) !== undefined
     })
   }
 
-  /** Returns the open properties that the state's situation decides. Uses the cache for as long as it has memory. */
-  private checkSituation(state: Int32Array, open: number): number {
-    const { situationIds } = this
-    for (let slot = 0; slot < situationIds.length; slot++) situationIds[slot] = state[slot] ?? 0
-    if (this.isCacheFull) return this.evaluateSituation(state, open)
-
-    try {
-      return this.lookUpOrEvaluate(state, open)
-    } catch (error) {
-      if (!(error instanceof OutOfMemory)) throw error
-      this.isCacheFull = true
-      return this.evaluateSituation(state, open)
-    }
-  }
-
-  /** Looks up the situation in `situationIds`. If the cache cannot answer, evaluates the situation and caches that. */
-  private lookUpOrEvaluate(state: Int32Array, open: number): number {
-    const { decidedBySituation, checkedMasks } = this
-    // Reserve memory first, so that a situation never becomes known without room for its result.
-    decidedBySituation.reserve(1)
-    checkedMasks.reserve(1)
-
-    // `add` returns the index of a new situation, or the complement (`~`) of a known one's index, which is negative.
-    const added = this.knownSituations.add(this.situationIds)
-    if (added >= 0) {
-      const decided = this.evaluateSituation(state, open)
-      decidedBySituation.push(decided)
-      checkedMasks.push(open)
-      return decided
-    }
-
-    const index = ~added
-    const unchecked = open & this.situationMask & ~checkedMasks.at(index)
-    if (unchecked === 0) return decidedBySituation.at(index)
-
-    // The caller asks about properties that were not evaluated last time.
-    const decidedNow = this.evaluateSituation(state, open)
-    decidedBySituation.set(index, decidedNow)
-    checkedMasks.set(index, open)
-    return decidedNow
-  }
-
+  /** Returns the properties among `open` that the state's situation decides. */
   private evaluateSituation(state: Int32Array, open: number): number {
     const situations = this.originalAndRenamings.map((renaming) => this.decoded(state, renaming))
-    return this.decideEach(open & this.situationMask, (property, renaming) => {
+    return this.decideEach(open, (property, renaming) => {
       const index = this.originalAndRenamings.indexOf(renaming)
       const decoded = present(situations[index], 'the state must be decoded for every renaming')
       if ('broken' in property)
@@ -245,7 +184,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   private findFailedNode(state: Int32Array): { readonly property: string; readonly text: string } | undefined {
-    for (let slot = 0; slot < this.situationIds.length - 1; slot++) {
+    for (let slot = 0; slot < this.historySlot; slot++) {
       const node = this.transitions.image(state[slot] ?? 0)
       if (node.phase === 'failed') return node
     }
@@ -254,7 +193,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Turns a state's IDs into the values that properties read, and applies the renaming if there is one. */
   private decoded(state: Int32Array, renaming?: Names): Situation<StateOf<P>, History> {
-    const historySlot = this.situationIds.length - 1
+    const { historySlot } = this
     const nodes: SituationNode<StateOf<P>>[] = []
     for (let slot = 0; slot < historySlot; slot++) {
       const renamedSlot = renaming?.slot(slot) ?? slot
@@ -265,8 +204,12 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   private view(component: number, renaming: Names | undefined): SituationNode<StateOf<P>> {
     if (renaming === undefined) return this.transitions.view(component)
-    const views = (this.views[this.transitions.renamings.indexOf(renaming)] ??= [])
-    return (views[component] ??= renaming.rename(this.transitions.view(component)))
+
+    const renamingIndex = this.transitions.renamings.indexOf(renaming)
+    this.views[renamingIndex] ??= []
+    const views = this.views[renamingIndex]
+    views[component] ??= renaming.rename(this.transitions.view(component))
+    return views[component]
   }
 
   private history(id: number, renaming?: Names): History {

@@ -1,5 +1,5 @@
 import { notPromise, present } from '../../core/index.ts'
-import type { NodeId, TimerName } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
@@ -7,21 +7,12 @@ import { Pool } from '../pool.ts'
 import { permutations } from '../symmetry.ts'
 import { Budget, type Counter } from './budget.ts'
 import { Directory } from './directory.ts'
-import type { Image, LostRecords, NodeEvent } from './image.ts'
-import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
 import { HandlerRunner } from './handler-runner.ts'
-import type {
-  DurableOf,
-  EnvironmentOf,
-  MessageOf,
-  Output,
-  Participant,
-  SituationNode,
-  StateOf,
-  System,
-} from './system.ts'
-
-type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
+import type { ImageOf, NodeEvent, Outcome } from './image.ts'
+import { listLocalEvents, type LimitedEvent } from './local-events.ts'
+import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
+import type { SituationNode } from './system-properties.ts'
+import type { EnvironmentOf, MessageOf, Output, Participant, StateOf, System } from './system.ts'
 
 // This file refers to values by integers, because the search stores them in arrays of integers:
 //
@@ -56,12 +47,9 @@ export interface Transition {
 }
 
 /** What the ID of a local event stands for. */
-export interface LocalEvent<Message> {
+export interface LocalEvent<Message> extends LimitedEvent<Message> {
   /** The node's index in `System.nodes`. */
   readonly slot: number
-  readonly event: NodeEvent<Message>
-  /** Counts events of this kind against a limit, such as "two crashes". Undefined if there is no such limit. */
-  readonly counter: Counter | undefined
 }
 
 /** A local event that is possible in one state of a node, with its transitions once they are computed. */
@@ -113,7 +101,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
    * negative and so never equals an envelope.
    */
   private readonly resultIndexes = new PairMap()
-  private readonly results: (readonly Transition[])[] = [[]]
+  private readonly results: (readonly Transition[])[] = []
 
   constructor(system: System<P, Env, History>) {
     this.system = system
@@ -266,7 +254,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     slot: number,
     image: ImageOf<P>,
     event: NodeEvent<MessageOf<P>>,
-    outcomes: Parameters<typeof outcomesText>[0],
+    outcomes: readonly Outcome<unknown, unknown, unknown>[],
   ): void {
     for (const names of this.renamings) {
       const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.rename(event))
@@ -277,6 +265,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     }
   }
 
+  /** Asks the user's bound, and throws if its result is a promise or depends on the names of the nodes. */
   private isWithinBounds(state: StateOf<P>): boolean {
     const within = this.system.bounds?.within
     if (within === undefined) return true
@@ -286,57 +275,15 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     )
   }
 
-  private mayFire(timer: TimerName, state: StateOf<P>): boolean {
-    const { fires } = this.system.bounds ?? {}
-    if (fires === undefined) return true
-
-    return underAllRenamings('`fires`', this.renamings, (renamed) =>
-      notPromise(fires(renamed(timer), renamed(state)), 'the bound', 'fires'),
-    )
-  }
-
   private createPossibleEvents(component: number): PossibleEvent[] {
     const { slot, image } = this.components.value(component)
 
-    return this.listLocalEvents(image).map(({ event, counter }) => ({
+    return listLocalEvents(image, this.system, this.budget, this.renamings).map(({ event, counter }) => ({
       number: this.localEventId(slot, event, counter),
       counter,
       isCrash: event.type === 'crash' || event.type === 'damage',
       transitions: undefined,
     }))
-  }
-
-  /** Lists the local events of a node with this image. Their order is the order in which a search tries them. */
-  private listLocalEvents(image: ImageOf<P>): Omit<LocalEvent<MessageOf<P>>, 'slot'>[] {
-    const { inputs = [], damage } = this.system.bounds ?? {}
-    const { recovers = true, byzantine = {} } = this.system
-    const { budget } = this
-    if (image.phase === 'down' && recovers) return [{ event: { type: 'restart' }, counter: undefined }]
-    if (image.phase !== 'up') return []
-
-    const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
-    const add = (event: NodeEvent<MessageOf<P>>, counter?: Counter): void => {
-      events.push({ event, counter })
-    }
-
-    if (image.unsynced.length > 0) add({ type: 'sync' })
-    for (const timer of image.timers) {
-      if (this.mayFire(timer, image.state)) add({ type: 'timeout', timer }, budget.timer(timer))
-    }
-    for (const input of inputs.keys()) add({ type: 'input', input }, budget.input(input))
-
-    if (budget.crash !== undefined) add({ type: 'crash' }, budget.crash)
-    // A search may damage one node's disk, once. Only that node has a journal, and only until then, so this event needs
-    // no counter.
-    if (image.journal !== undefined) {
-      for (const lost of possibleLosses(image.journal.length, damage?.gaps === true)) add({ type: 'damage', ...lost })
-    }
-
-    // A Byzantine node's messages are never in flight as envelopes. Each can arrive at any time, as a local event.
-    for (const [from, messages] of Object.entries(byzantine)) {
-      for (const message of messages) add({ type: 'deliver', from, message })
-    }
-    return events
   }
 
   private runner(slot: number): HandlerRunner<P, Env, History> {
@@ -348,18 +295,4 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   nodeAt(slot: number): NodeId {
     return present(this.system.nodes[slot], 'the slot must belong to a node')
   }
-}
-
-/**
- * Lists the ways in which a journal of this length can lose records. A loss is `count` consecutive records, after which
- * `later` records survive. Without `gaps`, only the end of the journal can be lost.
- */
-function possibleLosses(length: number, gaps: boolean): LostRecords[] {
-  const losses: LostRecords[] = []
-  for (let count = 1; count <= length; count++) losses.push({ count, later: 0 })
-  if (!gaps) return losses
-
-  for (let later = 1; later < length; later++)
-    for (let count = 1; count + later <= length; count++) losses.push({ count, later })
-  return losses
 }

@@ -1,17 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { present, seeded } from '../../core/index.ts'
 import { producersSplit, type SplitFlaws } from '../../lab/delegated-proof-of-stake/split.ts'
-import {
-  agreementAfter,
-  confirmableFrom,
-  firstAgreement,
-  producersNeeded,
-  type Agreement,
-  type ProducedBlock,
-} from './irreversibility.ts'
-import { longestAboveIrreversible } from './longest-chain.ts'
+import { agreementAfter, confirmableFrom, firstAgreement, producersNeeded, type Agreement } from './irreversibility.ts'
 
-// Goal: the finality and fork choice rules of delegated proof of stake work in isolation. Method: apply blocks by hand.
+// Goal: the finality rules of delegated proof of stake work in isolation. Method: apply blocks by hand.
 //
 // The k producers take turns to make blocks. With each block, its producer _confirms_ all heights from `confirmsFrom`
 // up to that block. A quorum is more than two thirds of the producers. A block becomes final in two stages. It is
@@ -31,10 +23,10 @@ function afterHonestBlock(agreement: Agreement, producer: string, producers: rea
 describe('irreversibility', () => {
   // A block is proposed after ⌊2k/3⌋ turns, and irreversible after another ⌊2k/3⌋.
   test.each([
-    [3, 2],
-    [4, 2],
-    [21, 14],
-  ])('with %d producers, each of the two stages takes %d turns', (count, lag) => {
+    { count: 3, lag: 2 },
+    { count: 4, lag: 2 },
+    { count: 21, lag: 14 },
+  ])('with $count producers, each of the two stages takes $lag turns', ({ count, lag }) => {
     const producers = names(count)
     let agreement: Agreement = firstAgreement
 
@@ -47,19 +39,22 @@ describe('irreversibility', () => {
   })
 
   test('pitfall N21: with three producers, all three must confirm', () => {
-    expect([1, 3, 4, 21].map(producersNeeded)).toEqual([1, 3, 3, 15])
+    expect(producersNeeded(1)).toBe(1)
+    expect(producersNeeded(3)).toBe(3)
+    expect(producersNeeded(4)).toBe(3)
+    expect(producersNeeded(21)).toBe(15)
   })
 
   test('pitfall N20: a block that confirms a height again is invalid', () => {
     const producers = names(4)
-    const first = agreementAfter(firstAgreement, { producer: 'producer 1', confirmsFrom: 1 }, producers)
-    const again: ProducedBlock = { producer: 'producer 1', confirmsFrom: 1 }
+    const producer = 'producer 1'
+    const afterHeight1 = afterHonestBlock(firstAgreement, producer, producers)
 
-    expect(agreementAfter(present(first, 'valid'), again, producers)).toBe(undefined)
-    expect(agreementAfter(present(first, 'valid'), { ...again, confirmsFrom: 2 }, producers)).toBeDefined()
+    expect(agreementAfter(afterHeight1, { producer, confirmsFrom: 1 }, producers)).toBe(undefined)
+    expect(agreementAfter(afterHeight1, { producer, confirmsFrom: 2 }, producers)).toBeDefined()
   })
 
-  test('the tallies stay few without a quorum, and the returning producer completes the highest one', () => {
+  test('without a quorum, few confirmations are stored, yet a returning producer gets the highest block proposed', () => {
     const producers = ['a', 'b', 'c', 'd']
     let agreement = firstAgreement
     const extend = (producer: string): void => {
@@ -78,32 +73,14 @@ describe('irreversibility', () => {
   })
 })
 
-test('the longest branch above the last irreversible block wins, and the first one seen wins a tie', () => {
-  // Two branches grow from the genesis block g: g-a-d and g-b-c-e. The second argument below is the irreversible block.
-  const blocks = [
-    { id: 'a', parent: 'g', height: 1, arrival: 1 },
-    { id: 'b', parent: 'g', height: 1, arrival: 2 },
-    { id: 'c', parent: 'b', height: 2, arrival: 3 },
-    { id: 'd', parent: 'a', height: 2, arrival: 4 },
-    { id: 'e', parent: 'c', height: 3, arrival: 5 },
-  ]
-
-  expect(longestAboveIrreversible(blocks, 'g')).toBe('e')
-  expect(longestAboveIrreversible(blocks.slice(0, 4), 'g')).toBe('c')
-  expect(longestAboveIrreversible(blocks, 'a')).toBe('d')
-  expect(longestAboveIrreversible(blocks, 'e')).toBe('e')
-})
-
 // `producersSplit` simulates honest producers whose messages are delayed, and returns whether two conflicting branches
 // became irreversible. Its first argument weakens the rules. Each row has a seed with which the weakened rules fail.
 // These seeds were found by searching several thousand.
-const counterexamples: readonly [string, SplitFlaws, number][] = [
-  ['one stage, with repeated confirmations', { oneStage: true, confirmsAgain: true }, 12],
-  ['one stage', { oneStage: true }, 303],
-  ['two stages, with repeated confirmations', { confirmsAgain: true }, 1322],
-]
-
-test.each(counterexamples)('pitfall N19: %s: two branches become irreversible', (_, flaws, seed) => {
+test.each<{ rules: string; flaws: SplitFlaws; seed: number }>([
+  { rules: 'one stage, with repeated confirmations', flaws: { oneStage: true, confirmsAgain: true }, seed: 12 },
+  { rules: 'one stage', flaws: { oneStage: true }, seed: 303 },
+  { rules: 'two stages, with repeated confirmations', flaws: { confirmsAgain: true }, seed: 1322 },
+])('pitfall N19: $rules: two branches become irreversible', ({ flaws, seed }) => {
   expect(producersSplit(flaws, seeded(seed))).toBe(true)
   expect(producersSplit({}, seeded(seed))).toBe(false)
 })

@@ -1,0 +1,97 @@
+import { describe, expect, test } from 'vitest'
+import {
+  counterexample,
+  createSpace,
+  heardOnce,
+  type TalkerProperties,
+} from '../../../test/fixtures/explorer/talkers.ts'
+import { search } from '../search/search.ts'
+import type { NetworkKind } from './system.ts'
+
+// Goal: the model checker either explores duplicates and power failures, or reports them in `space.leftOut()`. Method:
+// node a sends some words and persists a numbered record for each. Each node lists the messages that it has `heard`.
+//
+// There are three kinds of network here: `set` merges identical messages in flight, `multiset` counts them, and
+// `ordered` keeps a queue for each pair of nodes.
+
+describe('a duplicate delivery', () => {
+  test.each<NetworkKind>(['set', 'multiset', 'ordered'])(
+    'is explored if the bounds allow it, with the network kind %s',
+    (network) => {
+      const space = createSpace({ aSends: ['hello'], network, bounds: { duplicates: 1 }, properties: heardOnce })
+
+      expect(counterexample(search(space))).toEqual([
+        'b receives "hello" from a, and not for the last time',
+        'b receives "hello" from a',
+      ])
+      expect(space.leftOut()).not.toContain('messages that arrive twice')
+    },
+  )
+
+  test('is an event at the receiver, like a normal delivery', () => {
+    const space = createSpace({ aSends: ['hello'], bounds: { duplicates: 1 } })
+    const actors: unknown[] = []
+
+    // Collect the node at which each possible first delivery happens.
+    space.starts((state) =>
+      space.successors(state.slice(), (_, event) => {
+        if (space.eventText(event).includes('receives')) actors.push(space.actor(event))
+      }),
+    )
+
+    // One normal delivery, and one that leaves a duplicate in flight.
+    expect(actors).toEqual(['b', 'b'])
+  })
+
+  test('is reported as excluded if the bounds do not allow it', () => {
+    const space = createSpace({ aSends: ['hello'], properties: heardOnce })
+
+    expect(counterexample(search(space))).toBe(undefined)
+    expect(space.leftOut()).toContain('messages that arrive twice')
+  })
+})
+
+describe('a power failure', () => {
+  test.each<{ network: NetworkKind; aSends: string[] }>([
+    { network: 'set', aSends: ['hello', 'again'] },
+    { network: 'multiset', aSends: ['hello', 'hello'] },
+    { network: 'ordered', aSends: ['hello', 'again'] },
+  ])("loses a node's messages to itself, with the network kind $network", ({ network, aSends }) => {
+    // Only `restore` sets `kept`, so `kept > 0` shows that a has restarted. Such a node does not send its words again.
+    const heardAfterwards: TalkerProperties = [
+      {
+        kind: 'always',
+        name: 'a node that was down hears nothing of before',
+        broken: ({ nodes: [a] }) =>
+          a?.up === true && a.state.kept > 0 && a.state.heard.length > 0 ? 'heard' : undefined,
+      },
+    ]
+    const space = createSpace({ aSends, to: 'a', network, bounds: { crashes: 1 }, properties: heardAfterwards })
+
+    expect(counterexample(search(space))).toBe(undefined)
+  })
+
+  test('may keep any prefix of the unsynced records', () => {
+    const kept = new Set<number>()
+    // This property is never satisfied. It only collects what the disk holds whenever a is down.
+    const properties: TalkerProperties = [
+      {
+        kind: 'sometimes',
+        name: 'never',
+        seen: ({ nodes: [a] }) => {
+          if (a?.up === false) kept.add(a.state.kept)
+          return false
+        },
+      },
+    ]
+
+    search(createSpace({ aSends: ['one', 'two', 'three'], bounds: { crashes: 1 }, properties }))
+
+    expect([...kept].toSorted((a, b) => a - b)).toEqual([0, 1, 2, 3])
+  })
+})
+
+test('bounds that overflow the budget are rejected', () => {
+  // Each of these counters needs 17 bits, and all of them share 31.
+  expect(() => createSpace({ aSends: [], bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
+})

@@ -1,0 +1,60 @@
+// A liveness check considers only fair runs. An event is _due_ if a fair run cannot postpone it forever.
+//
+// A _component_ is the ID of one node's state, and an _envelope_ is the ID of a message.
+
+import { eventId, eventKind } from './event-ids.ts'
+import type { EnvironmentOf, Participant } from './system.ts'
+import type { Transitions } from './transitions.ts'
+
+/** The parts of a state that determine which events are due. */
+interface StateParts {
+  /** The component of each node. */
+  readonly components: readonly number[]
+  /** The envelopes that the network may deliver next. */
+  readonly deliverable: readonly number[]
+  /** How much of the budget for limited events has been used. */
+  readonly spent: number
+}
+
+/** Returns the IDs of the due events: the delivery of each message whose recipient is up, and some local events. */
+export function dueEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  transitions: Transitions<P, Env, History>,
+  { components, deliverable, spent }: StateParts,
+): number[] {
+  const isRecipientUp = (envelope: number): boolean => {
+    const recipient = components[transitions.envelopes.to(envelope)] ?? 0
+    // A delivery to a node that is down has no transitions.
+    return transitions.deliveryTransitions(recipient, envelope).length > 0
+  }
+
+  const local = components.flatMap((component) => dueLocalEvents(transitions, component, spent))
+  const deliveries = deliverable.filter(isRecipientUp)
+  return [
+    ...deliveries.map((envelope) => eventId(eventKind.delivery, envelope)),
+    ...local.map((localEvent) => eventId(eventKind.local, localEvent)),
+  ]
+}
+
+/**
+ * Returns a node's due local events: timeouts, syncs, restarts, and the client inputs that the budget still allows.
+ *
+ * A timeout is due even if the bounds keep the timer from firing. Otherwise a run that stops only because of a bound
+ * would have no due event, and would be mistaken for a deadlock.
+ */
+function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  transitions: Transitions<P, Env, History>,
+  component: number,
+  spent: number,
+): number[] {
+  const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number, counter }) => {
+    const { type } = transitions.localEvent(number).event
+    if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
+    return type === 'sync' || type === 'restart'
+  })
+
+  // An event that may have no effect (`idle`) is not due, because a fair run could repeat it forever in the same state.
+  const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map(({ number }) => number)]
+  return candidates.filter(
+    (localEvent) => !transitions.localTransitions(component, localEvent).some(({ idle }) => idle),
+  )
+}
