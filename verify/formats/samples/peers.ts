@@ -15,7 +15,8 @@ import {
   writePeerMessage,
   type PeerMessage,
 } from '../../../packages/synod/src/member/peer-messages.ts'
-import { FrameBatch, FrameReader } from '../../../packages/synod/src/runtime/transport/frames.ts'
+import { FrameBatch } from '../../../packages/synod/src/runtime/transport/frame-batch.ts'
+import { FrameReader } from '../../../packages/synod/src/runtime/transport/frames.ts'
 import * as handshake from '../../../packages/synod/src/runtime/transport/handshake.ts'
 import { encodeIntroduction, readIntroduction } from '../../../packages/synod/src/runtime/transport/introduction.ts'
 import { codecSamples, valuesOf, versionAt, type Format, type Sample } from '../format.ts'

@@ -3,7 +3,8 @@
  *
  * @module
  */
-export type { AddressOptions, MemberTls, TlsFiles } from '../runtime/member-addresses.ts'
+export type { AddressOptions } from '../runtime/member-addresses.ts'
+export type { MemberTls, TlsFiles } from '../runtime/member-tls.ts'
 export { runParticipant } from '../runtime/run-participant.ts'
 export type { RunningParticipant } from '../runtime/run-participant.ts'
 export { Ed25519Signatures, Ed25519Verifier, nativeDigest } from '../runtime/signatures.ts'

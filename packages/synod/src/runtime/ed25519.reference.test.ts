@@ -12,6 +12,7 @@ import { Ed25519Verifier } from './signatures.ts'
 type Case = Readonly<Record<'message' | 'pub_key' | 'signature', string>>
 
 function isAccepted({ message, pub_key, signature }: Case): boolean {
+  // A JSON Web Key has the raw public key in its field `x`.
   const x = Buffer.from(pub_key, 'hex').toString('base64url')
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
   try {
@@ -28,8 +29,8 @@ test('pitfall M17: of the twelve edge cases, one is accepted', () => {
   const file = join(inject('published')['ed25519'] ?? '', 'ed25519-speccheck/cases.json')
   const cases = JSON.parse(readFileSync(file, 'utf8')) as Case[]
 
-  // V is a valid signature, and X a rejected one.
-  const verdicts = cases.map((edgeCase) => (isAccepted(edgeCase) ? 'V' : 'X'))
+  const acceptedIndexes = cases.flatMap((edgeCase, index) => (isAccepted(edgeCase) ? [index] : []))
 
-  expect(verdicts.join('')).toBe('XXXVXXXXXXXX')
+  expect(cases).toHaveLength(12)
+  expect(acceptedIndexes).toEqual([3])
 })

@@ -3,7 +3,8 @@ import { hashOf, isSolved } from '../protocols/proof-of-work/index.ts'
 import { HashSearch } from './hash-search.ts'
 
 // Goal: a search for a proof of work finds a nonce that the protocol accepts, and yields to the event loop meanwhile.
-// `mine(name, header, target)` searches for a nonce with which the header's hash is at most the target.
+// `mine(name, header, target)` searches for a nonce with which the header's hash is at most the target. On success it
+// calls `found` with the name, and `minedNonce` then returns the nonce.
 
 /** Targets for a hash of 256 bits. One hash in 256 meets the easy one. */
 const easy = 1n << 248n
@@ -17,7 +18,7 @@ afterEach(() => {
   open.clear()
 })
 
-/** `found` resolves with the timer name that was passed to the successful `mine`. */
+/** `found` resolves with the name that was passed to the successful `mine`. */
 function startSearch(hashRate?: number) {
   const { promise, resolve } = Promise.withResolvers<string>()
   const search = new HashSearch({ found: resolve, hashRate })
@@ -34,8 +35,10 @@ test.each([undefined, 100_000])('finds the first nonce that the protocol accepts
   expect(await found).toBe('mined')
 
   const nonce = search.minedNonce(header(1), easy)
-  const solved = Array.from({ length: nonce + 1 }, (_, i) => isSolved(hashOf(header(1), i), easy))
-  expect(solved.indexOf(true)).toBe(nonce)
+  const isSolvedByNonce = Array.from({ length: nonce + 1 }, (_, i) => isSolved(hashOf(header(1), i), easy))
+  expect(isSolvedByNonce.indexOf(true)).toBe(nonce)
+
+  // Asking for another header's nonce fails an assertion.
   expect(() => search.minedNonce(header(2), easy)).toThrow('the nonce is for this header')
 })
 

@@ -6,7 +6,7 @@ import { startTimeout, withResolvers } from '../platform/index.ts'
 import { AddedMemberKeys } from './added-member-keys.ts'
 import { Ed25519Signatures, nativeDigest } from './signatures.ts'
 import { startMember, type RunningMember, type StartMemberOptions } from './start-member.ts'
-import type { Identity } from './transport/peer.ts'
+import type { Identity } from './transport/context.ts'
 
 /** A member's private key, and the public keys that it knows before it has read the membership. */
 export interface SigningKeys {

@@ -12,5 +12,7 @@ test('it keeps the most recently used entries', () => {
   expect(recent.get(1)).toBe('1')
   for (const key of [5, 6]) recent.set(key, `${key}`)
 
-  expect([1, 2, 3, 4, 5, 6].map((key) => recent.get(key))).toEqual(['1', undefined, undefined, undefined, '5', '6'])
+  expect(recent.get(1)).toBe('1')
+  for (const evicted of [2, 3, 4]) expect(recent.get(evicted)).toBeUndefined()
+  for (const added of [5, 6]) expect(recent.get(added)).toBe(`${added}`)
 })

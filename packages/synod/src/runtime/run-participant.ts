@@ -1,105 +1,19 @@
-import { randomBytes } from 'node:crypto'
-import {
-  overlay,
-  type Codec,
-  type Dated,
-  type Halt,
-  type Logger,
-  type Mines,
-  type NodeId,
-  type Ports,
-  type Protocol,
-  type Reorganizes,
-} from '../core/index.ts'
-import {
-  DirectoryAdmission,
-  Joiners,
-  joinerTickInterval,
-  Participant,
-  type OpenProtocol,
-  type ParticipantEnvironment,
-  type ParticipantObserver,
-  type Responds,
-} from '../participant/index.ts'
+import type { NodeId, Protocol } from '../core/index.ts'
+import { joinerTickInterval, type Joiners } from '../participant/index.ts'
 import { startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
-import { certificatesIn, type AddressOptions } from './member-addresses.ts'
-import { groupOf, joinerUrlProblem, type Group } from './participant-group.ts'
-import { nativeDigest } from './signatures.ts'
+import { certificatesIn } from './member-tls.ts'
+import { groupOf } from './participant-group.ts'
 import { OwnCredentials } from './tls/own-credentials.ts'
 import { peerTls } from './tls/peer-tls.ts'
-import { startMember, type OpeningMember, type RunningMember } from './start-member.ts'
-import type { Identity } from './transport/peer.ts'
+import { startMember, type RunningMember } from './start-member.ts'
 import { guardedLogger, silent } from './guarded-logger.ts'
+import { openParticipant, type OpeningParticipant } from './open-participant.ts'
+import type { RunParticipantOptions } from './participant-options.ts'
 
 // A _participant_ is one process that runs a protocol, such as Paxos or a blockchain. The participants that are listed
 // in the option `members` are the _members_ of their group. A blockchain also admits further participants while it
 // runs, which are called _joiners_.
-
-/**
- * The environment that `runParticipant` gives a protocol. Besides messages, records and timers, the protocol can switch
- * to another chain (`Reorganizes`), answer clients (`Responds`), read the date (`Dated`), and search for proofs of work
- * (`Mines`). Signatures are not included, because the caller holds the keys.
- */
-export type MachineEnvironment<Message, Durable> = ParticipantEnvironment<Message, Durable> &
-  Reorganizes &
-  Responds &
-  Dated &
-  Mines
-
-/** Options for `runParticipant`. */
-export interface RunParticipantOptions<
-  P extends Protocol<unknown, Message, Durable>,
-  Message,
-  Durable,
-> extends AddressOptions {
-  /** The name of this process. It must be a key of `members`, unless `join` is set. */
-  readonly node: string
-  /**
-   * This participant's data directory. No other process may use it. Never restore it from a copy: the participant would
-   * forget its later promises, and the others cannot detect that.
-   */
-  readonly data: string
-  /**
-   * The name of the group. Participants of different groups refuse each other, so include any setting that must match.
-   */
-  readonly group: string
-  /**
-   * Joins a running blockchain under a name that is not in `members`. `group` and the names in `members` must be the
-   * same as on the members. Protocols that count their participants, such as Paxos, cannot be joined.
-   */
-  readonly join?: {
-    /** The address at which the members reach this node, as `host:port`. It is also the default for `listen`. */
-    readonly address: string
-    /**
-     * Lets the node sign blocks and votes on a stake chain. Its first start then needs a majority of the members, and
-     * they refuse this name with any other disk. Without it, one member is enough, and the disk may be wiped. A miner
-     * does not need it. Default: false.
-     */
-    readonly signs?: boolean
-  }
-  /**
-   * Maximum number of joiners that a blockchain's member serves at once, from 0 to 1,000. A member also remembers each
-   * joiner that has set `signs`, and the same limit applies to the total number of those. Default: 16.
-   */
-  readonly joinersMax?: number
-  /**
-   * Creates the protocol. `nodes` lists all members, in the same order on each of them. If the protocol has the field
-   * `admitsJoiners: true`, as the blockchains do, a member's array also contains the joiners while they are connected.
-   */
-  readonly make: (env: MachineEnvironment<Message, Durable>, nodes: readonly NodeId[]) => P
-  readonly codec: Codec<Message, Durable>
-  /** Receives decisions. After a restart, the protocol reports its earlier decisions again. */
-  readonly observer?: ParticipantObserver<P, Durable>
-  /** Called if the participant stops by itself after it has started, for example after a disk failure. */
-  readonly onHalt?: (reason: Halt) => void
-  /** Maximum number of hashes per second that a miner tries. Default: unlimited. */
-  readonly hashRate?: number
-  /** The size of a journal segment file in bytes. Each record must fit in one segment. Default: 16 MiB. */
-  readonly segmentBytes?: number
-  /** Receives log messages. By default nothing is logged. */
-  readonly log?: Logger
-}
 
 /** A participant that runs in this process. */
 export interface RunningParticipant<P> {
@@ -121,7 +35,6 @@ export interface RunningParticipant<P> {
 /** How long `close` waits for a disk that is full or hangs. */
 const closeTimeout = 3000
 const nothing = (): void => undefined
-const defaultSegmentBytes = 16 * 1024 * 1024
 
 /**
  * Runs one participant of a protocol, such as Paxos or proof of work, in this process. It keeps its journal in a
@@ -218,88 +131,4 @@ function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout 
 
   // A participant that has halted must not keep its process alive.
   return ticker.unref()
-}
-
-/**
- * Derives the cluster ID, by which participants recognize that they belong to the same group. The members' addresses
- * are no part of it, because they may change.
- */
-function clusterOf(group: string, members: readonly NodeId[]): string {
-  const description = JSON.stringify(['participants', group, members])
-  return nativeDigest(Buffer.from(description)).slice(0, 16)
-}
-
-/** A participant that has been created, and may still be reading its directory. `host` is the participant itself. */
-interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable> extends OpeningMember {
-  readonly host: Participant<P, Message, Durable>
-  /** Undefined if this participant is a joiner itself, or its `joinersMax` is 0. */
-  readonly joiners: Joiners | undefined
-}
-
-/** Builds the participant around the user's protocol, and starts to read its directory. */
-function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenProtocol, Message, Durable>(
-  options: RunParticipantOptions<P, Message, Durable>,
-  group: Group,
-  ports: Ports,
-  search: HashSearch,
-): OpeningParticipant<P, Message, Durable> {
-  const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
-  const { role, contacts, joinersMax } = group
-  const { protocol } = codec
-  const cluster = clusterOf(options.group, group.members)
-  // The protocol and `Joiners` share this array: `Joiners` adds and removes the joiners as they come and go.
-  const nodes = [...group.members]
-
-  const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
-  // `left` and `admitsJoiners` use `host`, which is created below, before either is called.
-  const left = (joiner: NodeId): void => host.forget(joiner)
-  const admitsJoiners = (): boolean => host.protocol.admitsJoiners === true
-  const joiners =
-    joinersMax === 0 ? undefined : new Joiners({ ports, contacts, nodes, max: joinersMax, urlProblem, left })
-
-  // The admission decides when this participant may start, and which peers may connect to it. The random disk ID is
-  // used only if the directory is new.
-  const admission = new DirectoryAdmission({
-    ports,
-    contacts,
-    role,
-    isOpen: admitsJoiners,
-    joiners,
-    identity: { cluster, self: id, diskId: randomBytes(16).toString('hex'), protocol },
-    failed: (error) => ports.halt({ code: 'disk', message: error.message, cause: error }),
-  })
-
-  const miningServices: Dated & Mines = {
-    date: () => Date.now(),
-    mine: (...args) => search.mine(...args),
-    minedNonce: (...args) => search.minedNonce(...args),
-  }
-
-  const host: Participant<P, Message, Durable> = new Participant({
-    id,
-    ports,
-    contacts: { ...contacts, [id]: group.ownContact },
-    admission,
-    // `overlay` returns an environment that has the methods of both objects.
-    make: (env) => options.make(overlay(env, miningServices), nodes),
-    codec,
-    observer,
-    segmentBytes,
-    waitsForLinks: true,
-  })
-
-  if (role !== 'member' && !admitsJoiners())
-    throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
-
-  // The role `observer`, which is unrelated to the option of that name, is that of a joiner without `signs`. Its disk
-  // may have been wiped, and it would then have forgotten its earlier votes. So it must not vote at all.
-  if (role === 'observer') host.protocol.abstain?.()
-
-  const identity = new Promise<Identity>((resolve) => {
-    host.open((participant) => {
-      // There is no disk ID only if the participant has halted. `startMember` then fails with the reason for the halt.
-      if (participant?.diskId !== undefined) resolve({ cluster, id, diskId: participant.diskId, protocol })
-    })
-  })
-  return { host, identity, joiners }
 }

@@ -2,7 +2,7 @@ import { constants, copyFile, mkdir, open, readdir, rename, rm, writeFile } from
 import { join } from 'node:path'
 import { faultModels } from '../../assembly/names/index.ts'
 import { MachineCode } from '../../machine/index.ts'
-import { certificatesIn } from '../../runtime/member-addresses.ts'
+import { certificatesIn } from '../../runtime/member-tls.ts'
 import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
 import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { lockDirectory, nativeChecksum, syncDirectory } from '../../runtime/index.ts'

@@ -1,6 +1,6 @@
 import { Rejected } from '../../core/index.ts'
 import { silent } from '../../runtime/guarded-logger.ts'
-import type { MemberTls } from '../../runtime/member-addresses.ts'
+import type { MemberTls } from '../../runtime/member-tls.ts'
 import { closable } from '../streams/closable.ts'
 import { clientCredentials } from './dial.ts'
 import { Link } from './link.ts'

@@ -2,7 +2,7 @@ import { anObject, aPositiveNumber, aString, checkOptions, Rejected } from '../.
 import type { Logger, Rule, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
 import { guardedLogger, silent } from '../../runtime/guarded-logger.ts'
-import { certificatesIn, type MemberTls, type TlsFiles } from '../../runtime/member-addresses.ts'
+import { certificatesIn, type MemberTls, type TlsFiles } from '../../runtime/member-tls.ts'
 import {
   checkCall,
   commandRules,

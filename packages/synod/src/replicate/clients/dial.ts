@@ -4,7 +4,7 @@ import type { Logger } from '../../core/index.ts'
 import { addressIn, type Address } from '../../member/membership/contact.ts'
 import { lookupName } from '../../platform/name-lookup.ts'
 import { verifiedCertificate } from '../../platform/tls.ts'
-import { namesFiles, type MemberTls, type TlsFiles } from '../../runtime/member-addresses.ts'
+import { namesFiles, type MemberTls, type TlsFiles } from '../../runtime/member-tls.ts'
 import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
 import { memberNamesIn } from '../../runtime/transport/certificate-names.ts'
 

@@ -2,7 +2,8 @@ import type { Disk, Logger } from '../../core/index.ts'
 import { StartFailed } from '../start-failed.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { findForeignData, strayEntries } from './foreign-data.ts'
-import { createDirectory, type Enter, NodeDisk } from './node-disk.ts'
+import { createDirectory } from './create-directory.ts'
+import { NodeDisk, type Enter } from './node-disk.ts'
 
 /** A data directory that this process has locked. */
 export interface DataDirectory {

@@ -22,14 +22,14 @@ export interface ForeignData {
 }
 
 /** A directory belongs to a store if it contains that store's marker, a path that the store always creates. */
-const markers: readonly (readonly [marker: string, kind: ForeignData['kind'], description: string])[] = [
-  ['member/snap', 'etcd', "etcd's data"],
-  ['member/wal', 'etcd', "etcd's data"],
+const markers: readonly { marker: string; kind: ForeignData['kind']; description: string }[] = [
+  { marker: 'member/snap', kind: 'etcd', description: "etcd's data" },
+  { marker: 'member/wal', kind: 'etcd', description: "etcd's data" },
   // Every Synod member creates the file `openings`.
-  ['openings', 'synod', "another Synod member's data"],
-  ['raft/raft.db', 'other', 'the Raft data of Consul, Nomad or Vault'],
-  ['version-2', 'other', "ZooKeeper's data"],
-  ['PG_VERSION', 'other', "PostgreSQL's data"],
+  { marker: 'openings', kind: 'synod', description: "another Synod member's data" },
+  { marker: 'raft/raft.db', kind: 'other', description: 'the Raft data of Consul, Nomad or Vault' },
+  { marker: 'version-2', kind: 'other', description: "ZooKeeper's data" },
+  { marker: 'PG_VERSION', kind: 'other', description: "PostgreSQL's data" },
 ]
 
 /** How many levels below the directory the search goes. */
@@ -93,7 +93,7 @@ function findEnclosingEtcd(path: string): ForeignData | undefined {
 
 /** Returns the store whose data directory is exactly `path`, if any. */
 function storeAt(path: string): ForeignData | undefined {
-  for (const [marker, kind, description] of markers) {
+  for (const { marker, kind, description } of markers) {
     if (mayExist(join(path, marker))) return { kind, path, description }
   }
   return undefined

@@ -13,7 +13,9 @@ let disk: NodeDisk
 let metered: MeteredDisk
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'synod-metered-'))
-  disk = new NodeDisk(folder, (call) => call())
+  // A disk runs its callbacks through a function of its member. There is no member here.
+  const callDirectly = (call: () => void): void => call()
+  disk = new NodeDisk(folder, callDirectly)
   metered = new MeteredDisk(disk)
 })
 afterEach(async () => {

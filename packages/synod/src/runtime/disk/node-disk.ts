@@ -1,11 +1,11 @@
 import fs from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
-import { assert, type Disk, DiskError } from '../../core/index.ts'
+import { join, resolve } from 'node:path'
+import { assert, DiskError, type Disk } from '../../core/index.ts'
+import { unusableDirectory } from './create-directory.ts'
+import { DirectoryQueue } from './directory-queue.ts'
 import { diskError } from './disk-error.ts'
 import { OpenFile } from './open-file.ts'
-import { StartFailed } from '../start-failed.ts'
-import { isSyncUnsupported, openForSync, syncDirectory } from './sync-directory.ts'
-import { systemFailure } from '../system-error.ts'
+import { isSyncUnsupported, openForSync } from './sync-directory.ts'
 import { fillWithZeros } from './zero-fill.ts'
 
 /**
@@ -33,7 +33,7 @@ const replaceRetryMs = 20
  * it is asynchronous, and has up to three layers:
  *
  * - `begin` counts the operation as in flight, so that `close` can wait for it.
- * - `inOrder` makes an operation on the directory itself (a rename, a removal or a sync) wait for the previous one.
+ * - `directoryQueue` makes an operation on the directory itself (a rename, removal or sync) wait for the previous one.
  * - `complete` ends the operation, and runs the caller's callback.
  */
 export class NodeDisk implements Disk {
@@ -43,9 +43,7 @@ export class NodeDisk implements Disk {
   private readonly mayBlock: () => boolean
   /** The open files by name, in the order in which they were added. */
   private readonly openFiles = new Map<string, OpenFile>()
-  /** The queue of `inOrder`. Without it, the threads of libuv's pool would run these operations in any order. */
-  private readonly directoryOperations: (() => void)[] = []
-  private isDirectoryBusy = false
+  private readonly directoryQueue = new DirectoryQueue()
   /** Kept open for syncing the directory. Undefined on Windows, which cannot sync one. */
   private readonly directoryDescriptor: number | undefined
   /** The number of asynchronous operations that have not called back yet. */
@@ -67,7 +65,7 @@ export class NodeDisk implements Disk {
       }
       this.directoryDescriptor = openForSync(this.directory)
     } catch (error) {
-      throw unusable(this.directory, error)
+      throw unusableDirectory(this.directory, error)
     }
   }
 
@@ -119,7 +117,7 @@ export class NodeDisk implements Disk {
    */
   private giveFinalName(file: OpenFile, name: string, done: (error: DiskError | undefined) => void): void {
     const temporaryPath = file.path
-    this.inOrder((startNext) => {
+    this.directoryQueue.add((startNext) => {
       this.renameWithRetries(temporaryPath, name, (error) => {
         if (error) {
           file.close()
@@ -151,7 +149,7 @@ export class NodeDisk implements Disk {
   rename(from: string, to: string, done: (error: DiskError | undefined) => void): void {
     const path = this.pathOf(from)
     this.begin(() => {
-      this.inOrder((startNext) => {
+      this.directoryQueue.add((startNext) => {
         this.renameWithRetries(path, to, (error) => {
           if (!error) this.trackRename(from, to)
           startNext()
@@ -164,7 +162,7 @@ export class NodeDisk implements Disk {
   remove(name: string, done: (error: DiskError | undefined) => void): void {
     const path = this.pathOf(name)
     this.begin(() => {
-      this.inOrder((startNext) => {
+      this.directoryQueue.add((startNext) => {
         fs.unlink(path, (error) => {
           if (!error) this.closeFile(name)
           startNext()
@@ -176,7 +174,7 @@ export class NodeDisk implements Disk {
 
   syncDirectory(done: (error: DiskError | undefined) => void): void {
     this.begin(() => {
-      this.inOrder((startNext) => {
+      this.directoryQueue.add((startNext) => {
         const synced = (error?: Error | null): void => {
           startNext()
           const hasFailed = error !== null && error !== undefined && !isSyncUnsupported(error)
@@ -237,7 +235,7 @@ export class NodeDisk implements Disk {
   private closeExcessFiles(): void {
     // If a rename is in progress, `openFiles` still has the file under its old name. Once closed, the file could not be
     // opened again under that name.
-    if (this.isDirectoryBusy) return
+    if (this.directoryQueue.isBusy) return
 
     for (const [name, file] of this.openFiles) {
       if (this.openFiles.size >= openFilesMax && file.isSafeToClose) this.closeFile(name)
@@ -281,26 +279,6 @@ export class NodeDisk implements Disk {
     this.openFiles.delete(name)
   }
 
-  /** Runs an operation on the directory after all earlier ones. It must call `startNext` when it has finished. */
-  private inOrder(operation: (startNext: () => void) => void): void {
-    this.directoryOperations.push(() => {
-      operation(() => {
-        this.isDirectoryBusy = false
-        this.runNextDirectoryOperation()
-      })
-    })
-    this.runNextDirectoryOperation()
-  }
-
-  private runNextDirectoryOperation(): void {
-    if (this.isDirectoryBusy) return
-    const operation = this.directoryOperations.shift()
-    if (operation === undefined) return
-
-    this.isDirectoryBusy = true
-    operation()
-  }
-
   /**
    * Starts an asynchronous operation, which must end with `complete`. It is counted only after `start` has returned: an
    * operation that throws there never completes, so `close` must not wait for it.
@@ -335,39 +313,4 @@ export class NodeDisk implements Disk {
 /** Sorts a directory's names, and leaves out those that begin with a dot. */
 function visibleNames(names: readonly string[]): string[] {
   return names.filter((name) => !name.startsWith('.')).toSorted()
-}
-
-/** Creates a directory that only its owner can use, and makes its name and those of its parents durable. */
-export function createDirectory(directory: string): void {
-  const path = resolve(directory)
-  try {
-    // Find the missing levels, outermost first, to create them one by one. `mkdir` with `recursive` is avoided, because
-    // it never returns if the system refuses a name with ENOENT, as it does below /proc.
-    const missing: string[] = []
-    for (let level = path; !fs.existsSync(level); level = dirname(level)) {
-      // On Windows even the root may be missing.
-      if (level === dirname(level)) throw new Error(`${level} does not exist`)
-      missing.unshift(level)
-    }
-
-    if (missing.length === 0 && !fs.statSync(path).isDirectory()) throw new Error('it is not a directory')
-    for (const level of missing) createLevel(level)
-  } catch (error) {
-    throw unusable(path, error)
-  }
-}
-
-function createLevel(path: string): void {
-  try {
-    fs.mkdirSync(path, { mode: 0o700 })
-  } catch (error) {
-    // Another process that starts at the same time may have created the same parent.
-    if (systemFailure(error).code !== 'EEXIST' || !fs.statSync(path).isDirectory()) throw error
-  }
-  syncDirectory(dirname(path))
-}
-
-function unusable(directory: string, cause: unknown): StartFailed {
-  const message = `the directory ${directory} cannot be used: ${systemFailure(cause).message}`
-  return new StartFailed(message, { code: 'directory', directory }, cause)
 }

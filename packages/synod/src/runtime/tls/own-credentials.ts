@@ -1,15 +1,14 @@
 import type { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { resolve } from 'node:path'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
-import { aString, checkOptions, checkValue, messageOf, type Logger } from '../../core/index.ts'
+import { messageOf, type Logger } from '../../core/index.ts'
 import { secureContextOf } from '../../platform/tls.ts'
-import { namesFiles, type MemberTls, type TlsFiles } from '../member-addresses.ts'
+import { namesFiles, type MemberTls, type TlsFiles } from '../member-tls.ts'
 import { memberNamesIn } from '../transport/certificate-names.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { CertificatePoller } from './certificate-poller.ts'
 import { certificatesIn, dateProblem, isOf } from './certificates.ts'
+import { checkedPaths, contentsOf, readAll } from './credential-files.ts'
 
 /** A certificate, its key and the CA, parsed for use. A reload replaces all of them together. */
 interface Material {
@@ -17,8 +16,6 @@ interface Material {
   readonly context: SecureContext
   readonly certificate: X509Certificate
 }
-
-const fileOptions = ['certFile', 'keyFile', 'caFile'] as const
 
 /**
  * This process's certificate, key and CA, from the option `tls` or `tlsFiles` of `replicate`, `connect` or
@@ -128,48 +125,6 @@ export class OwnCredentials {
     if (!isTrusted) throw new Error(`${paths.certFile} is not signed by a CA in ${paths.caFile}`)
     return material
   }
-}
-
-/** Checks the option `tlsFiles`, and makes its paths absolute, because the process may change its directory later. */
-function checkedPaths(tls: TlsFiles): TlsFiles {
-  // `checkOptions` rejects unknown fields and wrong types, and `checkValue` also rejects a field that is missing.
-  checkOptions('tlsFiles', tls, { certFile: aString, keyFile: aString, caFile: aString })
-  for (const name of fileOptions) checkValue(`tlsFiles.${name}`, tls[name], aString)
-  return { certFile: resolve(tls.certFile), keyFile: resolve(tls.keyFile), caFile: resolve(tls.caFile) }
-}
-
-/**
- * Reads the files, one at a time. Returns a function that gives a file's contents, or throws the error with which
- * reading it failed. The errors are deferred so that `CertificateFiles.load` reports them like any other bad file.
- */
-async function readAll(paths: TlsFiles): Promise<(path: string) => string> {
-  const results = new Map<string, PromiseSettledResult<string>>()
-  for (const name of fileOptions) {
-    const [result] = await Promise.allSettled([readFile(paths[name], 'utf8')])
-    results.set(paths[name], result)
-  }
-
-  return (path) => {
-    const result = results.get(path)
-    if (result?.status === 'fulfilled') return result.value
-    throw result?.reason
-  }
-}
-
-/** Gets the three files' contents from `read`. Throws a `TypeError` if one is unreadable or not in PEM format. */
-function contentsOf(paths: TlsFiles, read: (path: string) => string): MemberTls {
-  const contentOf = (name: (typeof fileOptions)[number]): string => {
-    let text: string
-    try {
-      text = read(paths[name])
-    } catch (error) {
-      throw new TypeError(`tlsFiles.${name} cannot be read: ${messageOf(error)}`, { cause: error })
-    }
-    // This also rejects an empty CA file, with which Node.js would trust the public authorities.
-    if (!text.includes('-----BEGIN')) throw new TypeError(`tlsFiles.${name}: ${paths[name]} is not in PEM format`)
-    return text
-  }
-  return { cert: contentOf('certFile'), key: contentOf('keyFile'), ca: contentOf('caFile') }
 }
 
 /** Whether every certificate that begins in the text also ends. */

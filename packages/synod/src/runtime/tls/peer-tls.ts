@@ -1,4 +1,4 @@
-import type { PeerTls } from '../transport/authentication.ts'
+import type { PeerTls } from '../transport/tls-settings.ts'
 import type { OwnCredentials } from './own-credentials.ts'
 
 /** The transport's TLS settings for `replicate` and `runParticipant`. `names` are those of the initial members. */

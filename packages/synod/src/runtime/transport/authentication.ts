@@ -1,40 +1,11 @@
 import type { X509Certificate } from 'node:crypto'
-import { connect as connectPlain, type Socket } from 'node:net'
-import { isIP } from 'node:net'
-import { connect as connectTls, TLSSocket, type SecureContext, type SecureContextOptions } from 'node:tls'
+import type { Socket } from 'node:net'
 import type { NodeId } from '../../core/index.ts'
-import { addressIn, type Address } from '../../member/index.ts'
-import { checkServerName, keepAlive, lookupName, verifiedCertificate } from '../../platform/index.ts'
-import { alternativeNames, memberNamesIn, namesHost, withoutZone } from './certificate-names.ts'
+import { addressIn } from '../../member/index.ts'
+import { memberNamesIn, namesHost } from './certificate-names.ts'
 import { contactIn } from './contact.ts'
-
-/** The mTLS settings for peers. Both sides of every connection present a certificate issued by the cluster's CA. */
-export interface PeerTls {
-  /** Returns the current certificate, key and CA. They may be replaced while the member runs. */
-  readonly options: () => SecureContextOptions
-  /** The TLS context for outgoing connections. It has the certificate of `options`, or a separate one for dialing. */
-  readonly context: () => SecureContext
-  /** Calls `listener` when the certificates have been replaced. The returned function removes the listener. */
-  readonly onRenewed: (listener: () => void) => () => void
-  /** The names of the initial members, by ID. Such a name is used until the member has published its own. */
-  readonly firstNames: Readonly<Record<NodeId, string>>
-  /**
-   * A certificate normally contains the name of its member. etcd's certificates contain only hosts, and this option
-   * accepts such a certificate for any member at one of those hosts. Never set it if members may be Byzantine, because
-   * members on the same host can then act as each other.
-   */
-  readonly identifiesByHost?: boolean
-  /**
-   * A certificate without a member's name must normally be valid both for servers and for clients, which tells it from
-   * a mere client's. This option drops that rule. Set it only if something else keeps clients out, such as a separate
-   * CA.
-   */
-  readonly acceptsOneUsage?: boolean
-  /** Connections are only encrypted. No certificate is verified, so every process that can connect is trusted. */
-  readonly trustsAnybody?: boolean
-  /** Returns why a certificate is refused although the CA issued it, or undefined to accept it. */
-  readonly refuses: (certificate: X509Certificate) => string | undefined
-}
+import { certificateOf, certificateProblem } from './member-certificate.ts'
+import type { PeerTls } from './tls-settings.ts'
 
 /**
  * What a peer says about itself in the handshake: its ID and its contact. A _contact_ is the text in which a member
@@ -163,88 +134,4 @@ export class Authentication {
 
 function issuedTo(memberNames: readonly string[]): string {
   return `its certificate was issued to member ${memberNames.join(' and ')}`
-}
-
-/** Returns why a certificate cannot belong to any member (a client's, for example), or undefined if it can. */
-function certificateProblem(certificate: X509Certificate, tls: PeerTls): string | undefined {
-  if (memberNamesIn(certificate).length > 0) return tls.refuses(certificate)
-
-  if (tls.identifiesByHost !== true)
-    return 'its certificate names no member: create a member certificate with `synod certificates create`'
-  if (tls.acceptsOneUsage !== true && !isForServersAndClients(certificate))
-    return 'its certificate is not a peer certificate, which has the extended key usages serverAuth and clientAuth'
-  if (!alternativeNames(certificate).some((entry) => /^(DNS|IP Address):/.test(entry)))
-    return 'its certificate names neither a member nor a host'
-  return tls.refuses(certificate)
-}
-
-/** The object identifiers of the extended key usages serverAuth and clientAuth (RFC 5280 §4.2.1.12). */
-const serverAndClientUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']
-
-function isForServersAndClients(certificate: X509Certificate): boolean {
-  // `keyUsage` lists the extended key usages. Despite its type, it is undefined if the certificate does not restrict
-  // them.
-  const usages: readonly string[] | undefined = certificate.keyUsage
-  return usages === undefined || serverAndClientUsages.every((usage) => usages.includes(usage))
-}
-
-/**
- * Returns why the peer's certificate cannot belong to any member, or undefined if it can. Unlike `identityProblem`,
- * this does not ask which member the peer is, so it can be used before the peer has claimed an ID.
- */
-export function membershipProblem(socket: Socket, tls: PeerTls): string | undefined {
-  if (tls.trustsAnybody === true) return undefined
-
-  const certificate = certificateOf(socket)
-  return certificate === undefined ? 'it presented no certificate' : certificateProblem(certificate, tls)
-}
-
-function certificateOf(socket: Socket): X509Certificate | undefined {
-  // The bundled command loads `node:tls` only when it is first used. Testing for `encrypted` before mentioning
-  // `TLSSocket` keeps a plaintext member from loading it.
-  const isSecure = 'encrypted' in socket && socket instanceof TLSSocket
-  return isSecure ? verifiedCertificate(socket) : undefined
-}
-
-/** Returns why this address cannot be dialed, or undefined if it can. */
-export function dialProblem({ secure }: Address, tls: PeerTls | undefined): string | undefined {
-  if (!secure || tls !== undefined) return undefined
-  return 'its URL is https://, but this member has no certificate (--peer-cert-file)'
-}
-
-/**
- * Begins to connect to a peer, with TLS if its URL is https://. Returns the socket, and the name of the event after
- * which bytes may be sent. Throws an `Error` if there is a `dialProblem`.
- */
-export function dialPeer(
-  address: Address,
-  tls: PeerTls | undefined,
-): { readonly socket: Socket; readonly ready: 'connect' | 'secureConnect' } {
-  const { host, port, secure } = address
-
-  if (!secure) {
-    const socket = connectPlain({ host, port, lookup: lookupName, noDelay: true, ...keepAlive })
-    return { socket, ready: 'connect' }
-  }
-
-  if (tls === undefined) throw new Error(dialProblem(address, tls))
-  // The server name (SNI) must be left empty for an IP address (RFC 6066 §3).
-  const servername = isIP(host) === 0 ? host : ''
-  const socket = connectTls({
-    host,
-    port,
-    lookup: lookupName,
-    servername,
-    secureContext: tls.context(),
-    rejectUnauthorized: tls.trustsAnybody !== true,
-    checkServerIdentity: (_, certificate) => {
-      // Node.js also accepts a host that is only in the certificate's common name (CN). If hosts identify members, that
-      // is too weak, so the common name is hidden from the check.
-      const subject = tls.identifiesByHost === true ? { ...certificate.subject, CN: '' } : certificate.subject
-      return checkServerName(withoutZone(host), { ...certificate, subject })
-    },
-  })
-  socket.setNoDelay(true)
-  socket.setKeepAlive(true, keepAlive.keepAliveInitialDelay)
-  return { socket, ready: 'secureConnect' }
 }

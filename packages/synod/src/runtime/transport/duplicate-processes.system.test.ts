@@ -12,13 +12,16 @@ import {
 } from '../../../test/fixtures/transport/transport-fixture.ts'
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
-// Goal: if two processes run with copies of one directory, peers accept the first and refuse the second; a member that
-// was restarted is accepted. Method: transports over real sockets, with short ticks. `start('a', { b: port }, limits)`
-// starts a transport for member a, whose `recorder` notes what the member would receive. `dial` opens a raw socket, on
-// which a test sends the `greeting` of a member x. A greeting has a random ID of its process, except from Synod's first
-// release.
+// If two processes run with copies of one directory, peers accept the first and refuse the second. A member that was
+// restarted is accepted. Peers tell processes apart by a random ID in the greeting that begins each connection. Synod's
+// first release sends no such ID.
+//
+// `start('a', { b: port }, limits)` starts a transport for member a over real sockets. Its `recorder` notes what the
+// member would receive.
 
+/** A short interval for the transport's timer, in milliseconds, so that the tests need not wait long. */
 const limits = { tick: 20 }
+const firstRelease = undefined
 const hello: Hello = { cluster, from: 'x', to: 'b', diskId: 'disk-x', protocol: 'raft', contact: '' }
 /** The answer to a greeting that is accepted. It names the format version. */
 const accepted = { version: 3 }
@@ -27,6 +30,14 @@ afterEach(cleanUp)
 
 /** Whether b has accepted the node's connection. */
 const canSendToB = ({ transport }: TransportNode): boolean => transport.send('b', 'urgent', [Uint8Array.of(1)])
+
+/** Greets b as member x with this process ID, and returns the answer. The socket then stays open and silent. */
+async function greetAs(processId: string | undefined, b: TransportNode): Promise<unknown> {
+  const socket = await dial(b.port)
+  socket.write(greeting({ process: processId, hello }))
+  const [bytes] = (await once(socket, 'data')) as [Uint8Array]
+  return readAnswer(bytes)?.answer
+}
 
 test('the second process of a member is refused, once, while the first one lives', async () => {
   const b = await start('b', {}, limits)
@@ -64,27 +75,17 @@ test('a restarted member is accepted', async () => {
 test('a member is accepted again after its machine vanished without closing its connections', async () => {
   // b never closes a connection for its silence, so the old one is still open when the new one arrives.
   const b = await start('b', {}, { ...limits, silentTicksMax: 1_000_000 })
-  // The old process completes its handshake, and then stays silent.
-  const gone = await dial(b.port)
-  gone.write(greeting({ process: 'before', hello }))
-  await once(gone, 'data')
+  await greetAs('before the crash', b)
 
-  const again = await dial(b.port)
-  again.write(greeting({ process: 'after', hello }))
-  const [bytes] = (await once(again, 'data')) as [Uint8Array]
+  const answer = await greetAs('after the crash', b)
 
-  expect(readAnswer(bytes)?.answer).toEqual(accepted)
+  expect(answer).toEqual(accepted)
 })
 
 test('earlier releases send no process ID, and are still accepted', async () => {
   const b = await start('b', {}, limits)
 
-  for (const process of ['new', undefined, 'newer']) {
-    const socket = await dial(b.port)
-    socket.write(greeting({ process, hello }))
-    const [bytes] = (await once(socket, 'data')) as [Uint8Array]
-    expect(readAnswer(bytes)?.answer).toEqual(accepted)
-  }
+  for (const processId of ['new', firstRelease, 'newer']) expect(await greetAs(processId, b)).toEqual(accepted)
 })
 
 test('a peer of the first release is refused while the cluster uses features that it lacks', async () => {
@@ -92,17 +93,9 @@ test('a peer of the first release is refused while the cluster uses features tha
   const anyPort = 0
   const noConfiguredAddresses = {}
   const b = await start('b', {}, limits, anyPort, noConfiguredAddresses, { refuseFirstRelease: () => reason })
-  const answerTo = async (process: string | undefined): Promise<unknown> => {
-    const socket = await dial(b.port)
-    socket.write(greeting({ process, hello }))
-    const [bytes] = (await once(socket, 'data')) as [Uint8Array]
-    return readAnswer(bytes)?.answer
-  }
-
-  const firstRelease = undefined
-  expect(await answerTo(firstRelease)).toEqual(accepted)
+  expect(await greetAs(firstRelease, b)).toEqual(accepted)
 
   reason = 'the cluster has users'
-  expect(await answerTo(firstRelease)).toEqual({ refusal: { code: 'version', message: reason } })
-  expect(await answerTo('new')).toEqual(accepted)
+  expect(await greetAs(firstRelease, b)).toEqual({ refusal: { code: 'version', message: reason } })
+  expect(await greetAs('new', b)).toEqual(accepted)
 })

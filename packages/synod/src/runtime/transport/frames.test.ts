@@ -1,7 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Malformed } from '../../core/index.ts'
-import { FrameBatch, FrameReader, frameMax } from './frames.ts'
+import { FrameBatch } from './frame-batch.ts'
+import { frameMax, FrameReader } from './frames.ts'
 
 // Frames between members are a little-endian length of four bytes, followed by that many bytes. These tests write them
 // with `FrameBatch`, and read them with `FrameReader`. `batch.add(parts, size)` adds one frame, and `gathered` returns
@@ -11,7 +12,8 @@ const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 60 }), { maxLen
 
 /** Encodes the frames, each from two parts, in a batch that has to grow. */
 function encodeFrames(list: readonly Uint8Array[]): Uint8Array {
-  const batch = new FrameBatch(1)
+  const initialCapacity = 1
+  const batch = new FrameBatch(initialCapacity)
   for (const frame of list) batch.add([frame.subarray(0, 1), frame.subarray(1)], frame.length)
   return batch.gathered()
 }
@@ -53,8 +55,8 @@ test('a frame within one chunk is a view, one that spans chunks is a copy, and n
   const reader = new FrameReader()
 
   // The cut is before the last byte of the second frame.
-  reader.push(bytes.subarray(0, 11), (frame) => out.push(frame))
-  reader.push(bytes.subarray(11), (frame) => out.push(frame))
+  reader.push(bytes.subarray(0, -1), (frame) => out.push(frame))
+  reader.push(bytes.subarray(-1), (frame) => out.push(frame))
 
   expect(out[0]?.buffer).toBe(bytes.buffer)
   expect(out[1]?.buffer).not.toBe(bytes.buffer)
@@ -74,7 +76,9 @@ test('the longest frame is accepted, and a longer one is refused before memory i
 
   longest.push(head(frameMax), () => {})
   let length = 0
-  longest.push(new Uint8Array(frameMax), (frame) => (length = frame.length))
+  longest.push(new Uint8Array(frameMax), (frame) => {
+    length = frame.length
+  })
   expect(length).toBe(frameMax)
 
   for (const announced of [frameMax + 1, 0x8000_0000, 0xffff_ffff]) {
@@ -109,7 +113,8 @@ test('a batch never changes bytes that it has handed out', () => {
 })
 
 test('a batch shares large constant parts, and copies the others', () => {
-  // A part is shared if it has at least 32 KiB, is declared constant, and is not the first of its frame.
+  // A part is shared, instead of copied, if it has at least 32 KiB, is declared constant, and is not the first of its
+  // frame. Only the three uses of `large` qualify.
   const head = new Uint8Array(40_000).fill(1)
   const large = new Uint8Array(40_000).fill(2)
   const parts = [head, large, large, Uint8Array.of(3), large]
@@ -122,7 +127,8 @@ test('a batch shares large constant parts, and copies the others', () => {
   const expected = encodeFrames([whole, Buffer.concat([Uint8Array.of(4), head])])
   expect(batch.length).toBe(expected.length)
 
-  // Neither the caller's reuse of a part nor the next frame may change the pieces.
+  // `takePieces` empties the batch, and returns its bytes as a list of copied and shared arrays. Neither the caller's
+  // reuse of a part nor the next frame may change them.
   head.fill(9)
   const pieces = batch.takePieces()
   batch.add([Uint8Array.of(9, 9, 9)], 3)

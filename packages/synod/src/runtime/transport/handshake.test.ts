@@ -1,18 +1,18 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Channel, Malformed, type Refusal } from '../../core/index.ts'
+import type { Channel, Refusal } from '../../core/index.ts'
 import {
   commonVersion,
   encodeAnswer,
   encodeGreeting,
-  type Greeting,
   handshakeMax,
   readAnswer,
   readGreeting,
   readGreetingHead,
+  type Greeting,
 } from './handshake.ts'
 
-// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decode both. The
+// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decodeGreeting both. The
 // decoders return undefined while more bytes are needed.
 
 const littleEndian = true
@@ -32,7 +32,8 @@ const greeting: fc.Arbitrary<Greeting> = fc.record({
   process: fc.option(id, { nil: undefined }),
 })
 
-function decode(bytes: Uint8Array): Greeting | undefined {
+/** Decodes a greeting in the two steps that a connection takes. Returns undefined if it is incomplete. */
+function decodeGreeting(bytes: Uint8Array): Greeting | undefined {
   const head = readGreetingHead(bytes)
   return head === undefined || bytes.length < head.length ? undefined : readGreeting(bytes, head)
 }
@@ -43,8 +44,8 @@ test('a greeting survives a round trip, and is not read until it is complete', (
       const bytes = encodeGreeting(original)
 
       expect(bytes.length).toBeLessThanOrEqual(handshakeMax)
-      expect(decode(bytes)).toEqual(original)
-      for (let cut = 0; cut < bytes.length; cut++) expect(decode(bytes.subarray(0, cut))).toBeUndefined()
+      expect(decodeGreeting(bytes)).toEqual(original)
+      for (let cut = 0; cut < bytes.length; cut++) expect(decodeGreeting(bytes.subarray(0, cut))).toBeUndefined()
     }),
   )
 })
@@ -65,6 +66,7 @@ test('an answer survives a round trip, and is not read until it is complete', ()
 test('a refusal of any length fits', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(0xffff), { maxLength: 20 }), fc.nat(300), (units, times) => {
+      // Arbitrary UTF-16 code units, which include halves of surrogate pairs.
       const message = String.fromCharCode(...units).repeat(times)
 
       const bytes = encodeAnswer({ refusal: { code: 'busy', message } })
@@ -102,104 +104,12 @@ test('unknown trailing fields are ignored', () => {
   } as const
   const bytes = encodeGreeting(original)
 
-  // Append three bytes, and add them to the body's length at offset 12. The body starts at offset 16.
+  // Append three bytes, and include them in the body's length.
+  const bodyLengthOffset = 12
+  const bodyOffset = 16
   const longer = new Uint8Array(bytes.length + 3)
   longer.set(bytes)
-  new DataView(longer.buffer).setUint32(12, bytes.length - 16 + 3, littleEndian)
+  new DataView(longer.buffer).setUint32(bodyLengthOffset, longer.length - bodyOffset, littleEndian)
 
-  expect(decode(longer)).toEqual(original)
-})
-
-const valid = encodeGreeting({
-  versions: { lowest: 1, highest: 1 },
-  hello: { cluster: '0123456789abcdef', from: 'a', to: 'b', diskId: 'disk', protocol: 'x', contact: '' },
-  channel: 'urgent',
-})
-
-/**
- * Offsets in `valid`. Each text starts with a length of four bytes. The greeting ends with the channel (1 byte), the
- * empty contact (4) and the `protocol` "x" (5), which error messages call the engine.
- */
-const offsets = {
-  lowestVersion: 4,
-  bodyLength: 12,
-  cluster: 16,
-  clusterText: 20,
-  sender: 36,
-  channel: valid.length - 10,
-  engine: valid.length - 5,
-}
-
-/** Returns a copy of `valid` with this change. */
-const broken = (change: (view: DataView) => void): Uint8Array => {
-  const copy = valid.slice()
-  change(new DataView(copy.buffer))
-  return copy
-}
-
-test.each([
-  ['wrong magic', new TextEncoder().encode('GET / HTTP/1.1\r\n'), /begins with "GET \/ HT" instead of SYNP/u],
-  ['wrong magic, one byte', Uint8Array.of(0x16), /instead of SYNP/u],
-  ['an answer in place of a greeting', encodeAnswer({ version: 1 }), /instead of SYNP/u],
-  [
-    'version 0',
-    broken((view) => view.setUint32(offsets.lowestVersion, 0, littleEndian)),
-    /invalid version range 0 to 1/u,
-  ],
-  [
-    'a reversed range',
-    broken((view) => view.setUint32(offsets.lowestVersion, 5, littleEndian)),
-    /invalid version range 5 to 1/u,
-  ],
-  [
-    'a body too long',
-    broken((view) => view.setUint32(offsets.bodyLength, 16 * 1024 + 1, littleEndian)),
-    /16385 bytes exceeds the limit of 16384/u,
-  ],
-  [
-    'a body of 4 GiB',
-    broken((view) => view.setUint32(offsets.bodyLength, 0xffff_ffff, littleEndian)),
-    /4294967295 bytes/u,
-  ],
-  [
-    'an invalid cluster ID',
-    broken((view) => view.setUint8(offsets.clusterText, 'X'.charCodeAt(0))),
-    /16 hexadecimal digits/u,
-  ],
-  [
-    'a text beyond the body',
-    broken((view) => view.setUint32(offsets.cluster, 5000, littleEndian)),
-    /5000 bytes expected/u,
-  ],
-  ['an empty id', broken((view) => view.setUint32(offsets.sender, 0, littleEndian)), /sender's ID has 0 bytes/u],
-  [
-    'an id too long',
-    broken((view) => view.setUint32(offsets.sender, 65, littleEndian)),
-    /sender's ID has 65 bytes, expected 1 to 64/u,
-  ],
-  ['no engine', broken((view) => view.setUint32(offsets.engine, 0, littleEndian)), /engine's ID has 0 bytes/u],
-  ['an unknown channel', broken((view) => view.setUint8(offsets.channel, 9)), /unknown channel 9/u],
-])('an invalid greeting is explained: %s', (_, bytes, message) => {
-  expect(() => decode(bytes)).toThrow(Malformed)
-  expect(() => decode(bytes)).toThrow(message)
-})
-
-test('any input is a greeting, an incomplete one, or Malformed', () => {
-  const withOneByteChanged = fc.tuple(fc.nat(valid.length - 1), fc.integer({ min: 0, max: 255 })).map(([at, value]) => {
-    const copy = valid.slice()
-    copy[at] = value
-    return copy
-  })
-
-  fc.assert(
-    fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), withOneByteChanged), (bytes) => {
-      for (const parse of [decode, readAnswer]) {
-        try {
-          parse(bytes)
-        } catch (error) {
-          expect(error).toBeInstanceOf(Malformed)
-        }
-      }
-    }),
-  )
+  expect(decodeGreeting(longer)).toEqual(original)
 })

@@ -12,7 +12,7 @@ import {
 } from './handshake.ts'
 import { encodeIntroduction, isQuestion } from './introduction.ts'
 import { receiptLength } from './outgoing-connection.ts'
-import type { TransportContext } from './peer.ts'
+import type { TransportContext } from './context.ts'
 
 /** The events that an incoming connection reports to its transport. */
 export interface IncomingEvents {
@@ -49,7 +49,7 @@ const countingStep = 4096
 type State = 'greeting' | 'checking' | 'open' | 'ending' | 'closed'
 
 /**
- * One channel from one peer. `Transport` creates one of these for each socket that it accepts.
+ * One channel from one peer. The transport has one of these for each socket that it accepts.
  *
  * The peer begins with a greeting, which passes through `collectGreeting`, `checkGreeting` and `askMember`. Once it is
  * accepted, the peer sends frames, which go to the member (`context.host`).
@@ -172,9 +172,8 @@ export class IncomingConnection {
 
   private receive(bytes: Uint8Array): void {
     try {
+      if (this.state === 'checking') throw new Malformed(`${bytes.length} bytes arrived before the handshake completed`)
       if (this.state === 'greeting') this.collectGreeting(bytes)
-      else if (this.state === 'checking')
-        throw new Malformed(`${bytes.length} bytes arrived before the handshake completed`)
       else if (this.state === 'open') this.readFrames(bytes)
       // While `ending`, bytes are read and dropped. Closing a socket with unread bytes would discard the last response.
     } catch (error) {
@@ -297,6 +296,7 @@ export class IncomingConnection {
 
   private readFrames(bytes: Uint8Array): void {
     this.received += bytes.length
+    // An open connection always has a sender.
     const from = this.from ?? ''
     this.context.traffic.of(from).receivedBytes += bytes.length
 

@@ -12,7 +12,9 @@ import {
 } from '../../core/index.ts'
 import type { Address } from '../../member/index.ts'
 import { startTimeout } from '../../platform/index.ts'
-import { dialPeer, membershipProblem, type PeerTls } from './authentication.ts'
+import { dialPeer } from './dial.ts'
+import { membershipProblem } from './member-certificate.ts'
+import type { PeerTls } from './tls-settings.ts'
 
 /*
  * A process that wants to join a cluster knows only the peer addresses of some members, called seeds. To learn the

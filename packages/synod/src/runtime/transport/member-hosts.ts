@@ -1,6 +1,7 @@
 import type { Logger, NodeId } from '../../core/index.ts'
 import { addressIn, type Address } from '../../member/index.ts'
-import type { HostDirectory, PeerTls } from './authentication.ts'
+import type { HostDirectory } from './authentication.ts'
+import type { PeerTls } from './tls-settings.ts'
 import { contactIn } from './contact.ts'
 import { askForIntroduction } from './introduction.ts'
 import { type AddressBook, peerOf } from './peer.ts'

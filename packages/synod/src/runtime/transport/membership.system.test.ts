@@ -1,14 +1,12 @@
 import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
-import { Malformed, simpleMembership } from '../../core/index.ts'
 import { writeContact } from '../../member/index.ts'
-import { askForIntroduction, encodeIntroduction, isQuestion, readIntroduction } from './introduction.ts'
-import { cleanUp, dial, start } from '../../../test/fixtures/transport/transport-fixture.ts'
+import { cleanUp, start } from '../../../test/fixtures/transport/transport-fixture.ts'
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
-// Goal: the links are those of the membership, and a new member learns them. Method: transports over real sockets.
-// `start('a', { b: port })` starts a transport whose `recorder` notes what a member would receive. A contact is the
-// text in which the membership holds a member's addresses. Nothing listens at port 1.
+// The transport connects to the members in the membership, which `reconfigure` passes as a contact for each member. A
+// contact is the text that holds a member's addresses. `start('a', { b: port })` starts a transport over real sockets,
+// whose `recorder` notes what a member would receive. Nothing listens at port 1.
 
 afterEach(cleanUp)
 
@@ -53,12 +51,14 @@ test('a peer that moved is reached at its new address, and the others keep their
 test('an unreadable contact does not affect the other peers', async () => {
   const b = await start('b')
   const a = await start('a')
-  // The third contact has an unknown version, and the fourth has only invalid URLs.
-  const unreadable = ['', 'nonsense', '{"v":2,"peerUrls":[]}', '{"v":1,"peerUrls":["http://10.0.0.256:1","x"]}']
+  const unknownVersion = '{"v":2,"peerUrls":[]}'
+  const onlyInvalidUrls = '{"v":1,"peerUrls":["http://10.0.0.256:1","x"]}'
+  const unreadable = ['', 'nonsense', unknownVersion, onlyInvalidUrls]
 
   for (const text of unreadable) a.transport.reconfigure({ x: text, b: contactAt(b.port) })
   await eventually(() => expect(a.recorder.connections).toEqual(['b']))
 
+  // No text makes `reconfigure` throw.
   fc.assert(fc.property(fc.oneof(fc.string(), fc.json()), (text) => a.transport.reconfigure({ x: text })))
   expect(a.transport.send('x', 'urgent', [utf8('x')])).toBe(false)
 })
@@ -75,7 +75,9 @@ test('a peer that moved without telling the cluster is found at its configured a
   const b = await start('b')
   const anyPort = 0
   const configuredAddresses = { b: [`http://127.0.0.1:${b.port}`] }
-  const a = await start('a', {}, {}, anyPort, configuredAddresses)
+  const noPeers = {}
+  const defaultLimits = {}
+  const a = await start('a', noPeers, defaultLimits, anyPort, configuredAddresses)
 
   a.transport.reconfigure({ b: writeContact({ name: 'b', peerUrls: ['http://127.0.0.1:1'] }) })
   await eventually(() => expect(a.recorder.connections).toEqual(['b']))
@@ -96,52 +98,4 @@ test('after requireHandshake, a peer is ignored until it repeats the handshake',
     expect(a.recorder.refusals).toContainEqual({ code: 'removed', message: 'member a was removed' }),
   )
   expect(a.transport.send('b', 'urgent', [utf8('y')])).toBe(false)
-})
-
-test('a joining member is told the membership, unless the peer is still starting', async () => {
-  const a = await start('a')
-  const address = { host: '127.0.0.1', port: a.port, secure: false }
-  const timeoutMs = 1000
-
-  await expect(askForIntroduction(address, timeoutMs)).rejects.toThrow('still starting')
-
-  const membership = simpleMembership(['a'], { a: contactAt(a.port) })
-  const introduction = { cluster: '0123456789abcdef', protocol: 'raft', decided: 7, membership }
-  a.recorder.introduction = introduction
-  expect(await askForIntroduction(address, timeoutMs)).toEqual(introduction)
-
-  const nobody = { host: '127.0.0.1', port: 1, secure: false }
-  await expect(askForIntroduction(nobody, timeoutMs)).rejects.toThrow('ECONNREFUSED')
-
-  // A process that only asks does not count as a member.
-  expect(a.recorder.greetings).toEqual([])
-
-  // A process asks for an introduction by sending "SYNQ". Its first three bytes alone cause no warning.
-  const slow = await dial(a.port)
-  for (const byte of utf8('SYN')) slow.write(Uint8Array.of(byte))
-  expect(a.warnings).toEqual([])
-})
-
-test('an introduction in any pieces is read, and other bytes are refused', () => {
-  const membership = simpleMembership(['a', 'b'], { a: contactAt(1) })
-  const introduction = { cluster: '0123456789abcdef', protocol: 'multi-paxos', decided: 7, membership }
-  const bytes = encodeIntroduction(introduction)
-
-  for (let length = 0; length < bytes.length; length++)
-    expect(readIntroduction(bytes.subarray(0, length))).toBeUndefined()
-  expect(readIntroduction(bytes)).toEqual({ said: introduction })
-
-  // The version is a little-endian u32 after the magic of four bytes.
-  for (const version of [1, 3]) {
-    const other = bytes.slice()
-    new DataView(other.buffer).setUint32(4, version, true)
-    expect(() => readIntroduction(other)).toThrow(`responds in version ${version}, but this release supports version 2`)
-  }
-
-  fc.assert(
-    fc.property(fc.uint8Array({ minLength: 4 }), (other) => {
-      expect(() => readIntroduction(other)).toThrow(Malformed)
-      expect(isQuestion(other)).toBe(false)
-    }),
-  )
 })

@@ -11,11 +11,14 @@ import {
 } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { systemFailure } from '../system-error.ts'
-import { dialPeer, dialProblem } from './authentication.ts'
-import { FrameBatch, frameHead, frameMax } from './frames.ts'
+import { dialPeer, dialProblem } from './dial.ts'
+import { ConnectionFailures, type WarningPolicy } from './connection-failures.ts'
+import { FrameBatch } from './frame-batch.ts'
+import { frameHead, frameMax } from './frames.ts'
 import { encodeGreeting, handshakeMax, readAnswer } from './handshake.ts'
 import type { Address } from '../../member/index.ts'
-import type { Peer, TransportContext } from './peer.ts'
+import type { TransportContext } from './context.ts'
+import type { Peer } from './peer.ts'
 import { Probes } from './probes.ts'
 import type { Traffic } from './traffic.ts'
 
@@ -24,9 +27,6 @@ export const receiptLength = 8
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
-
-/** For a peer that was never reached, a warning is logged after this many failures in a row: about two seconds. */
-const failuresBeforeWarning = 5
 
 /** How often the bulk channel measures its backlog with a probe. */
 const probeAfter = {
@@ -38,17 +38,6 @@ const probeAfter = {
 
 /** An attempt goes through the first four states in order. A failure leads back to 'waiting', and 'closed' is final. */
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
-
-/**
- * When a failure is logged as a warning, instead of at the debug level. A peer that is down makes every attempt on all
- * three channels fail. So, except with `always`, only the urgent channel warns, and only once until it connects again.
- *
- * - `always`: each time, and on every channel.
- * - `at once`: already for the first failed attempt.
- * - `if it lasts`: only if an open connection was lost, or several attempts have failed. Members that start together
- *   cannot reach each other at first, and that deserves no warning.
- */
-type WarningPolicy = 'always' | 'at once' | 'if it lasts'
 
 /**
  * One channel to one peer. This side opens the connection, reopens it when it breaks, and sends frames on it.
@@ -89,10 +78,8 @@ export class OutgoingConnection {
   private timer: NodeJS.Timeout | undefined
   /** The delay before the next attempt, in milliseconds. It doubles with each failure. */
   private backoff: number
-  /** Number of failures since the last successful handshake. */
-  private failures = 0
-  /** Whether one of those failures has already deserved a warning. */
-  private hasDeservedWarning = false
+  /** The failures since the last successful handshake. */
+  private readonly failures: ConnectionFailures
   /**
    * Whether this connection waits after a failed attempt, so that `endBackoff` may shorten the wait. It is false after
    * the loss of an open connection, when the delay is the shortest one anyway.
@@ -132,6 +119,7 @@ export class OutgoingConnection {
     this.context = context
     this.traffic = context.traffic.of(peer.id)
     this.flushSoon = flushSoon
+    this.failures = new ConnectionFailures(channel)
     this.backoff = context.limits.backoffMin
   }
 
@@ -213,8 +201,8 @@ export class OutgoingConnection {
     // On a local network, the round trip is reported as 0.
     const isPeerDistant = this.context.roundTrip(this.peer.id) !== 0
     const bytesSinceProbe = this.sent + this.batch.length - lastProbe.end
-    const isDue =
-      bytesSinceProbe >= probeAfter.bytes || (isPeerDistant && performance.now() - lastProbe.at >= probeAfter.time)
+    const isDueBySize = bytesSinceProbe >= probeAfter.bytes
+    const isDue = isDueBySize || (isPeerDistant && performance.now() - lastProbe.at >= probeAfter.time)
     if (!isDue) return
 
     // A frame without bytes is a probe.
@@ -225,7 +213,7 @@ export class OutgoingConnection {
   /** The address to dial. Each failure moves on to the peer's next one. */
   private get address(): Address {
     const { addresses } = this.peer
-    return present(addresses[this.failures % addresses.length], 'a peer has an address')
+    return present(addresses[this.failures.count % addresses.length], 'a peer has an address')
   }
 
   /** Skips the delay before the next attempt. Called when the peer has connected to this member, and so must be up. */
@@ -236,7 +224,7 @@ export class OutgoingConnection {
     this.dial()
   }
 
-  /** Begins an attempt to connect. `ready` is the socket's event after which the greeting can be sent. */
+  /** Begins an attempt to connect. */
   dial(): void {
     if (this.state === 'closed') return
     this.isBackingOff = false
@@ -259,6 +247,7 @@ export class OutgoingConnection {
     socket.on('connect', () => {
       if (this.socket === socket) this.setStepTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
     })
+    // `ready` is 'connect' without TLS, and 'secureConnect' with it.
     socket.on(ready, () => {
       if (this.socket === socket) this.sendGreeting(socket, ready === 'secureConnect')
     })
@@ -446,8 +435,7 @@ export class OutgoingConnection {
     clearTimeout(this.timer)
     this.state = 'open'
     this.backoff = this.context.limits.backoffMin
-    this.failures = 0
-    this.hasDeservedWarning = false
+    this.failures.reset()
 
     this.sent = 0
     this.sentAtTick = 0
@@ -463,7 +451,8 @@ export class OutgoingConnection {
 
   /** Only the urgent channel reports a refusal: otherwise the member, and its log, would get it three times. */
   private onRefused(refusal: Refusal): void {
-    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, refusal.code === 'busy' ? 'if it lasts' : 'at once')
+    const isTemporary = refusal.code === 'busy'
+    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, isTemporary ? 'if it lasts' : 'at once')
     if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
   }
 
@@ -496,7 +485,7 @@ export class OutgoingConnection {
     if (this.probes.needsConfirmation) this.sendTimedProbe()
   }
 
-  /** Closes the socket, schedules the next attempt, and logs the failure. */
+  /** Closes the socket, schedules the next attempt, and logs the failure. `policy` says when that is a warning. */
   private reconnect(reason: string, policy: WarningPolicy = 'if it lasts'): void {
     const { limits, random } = this.context
     const wasOpen = this.state === 'open'
@@ -518,18 +507,9 @@ export class OutgoingConnection {
     this.backoff = Math.min(this.backoff * 2, limits.backoffMax)
     this.timer = startTimeout(() => this.dial(), delay)
 
-    this.failures++
-    this.logFailure(reason, policy, wasOpen)
-  }
-
-  private logFailure(reason: string, policy: WarningPolicy, wasOpen: boolean): void {
-    const deservesWarning = wasOpen || policy === 'at once' || this.failures >= failuresBeforeWarning
-    const isWarning = policy === 'always' || (this.channel === 'urgent' && deservesWarning && !this.hasDeservedWarning)
-    if (deservesWarning) this.hasDeservedWarning = true
-
+    const level = this.failures.record(policy, wasOpen)
     const message = `${wasOpen ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
-    if (isWarning) this.context.log.warn(message, this.logFields())
-    else this.context.log.debug(message, this.logFields())
+    this.context.log[level](message, this.logFields())
   }
 
   private logFields(): object {

@@ -14,6 +14,7 @@ function countSamples(counts: Float64Array): number {
 test('pitfall W7: the round trip is timed with a probe that the peer acknowledges immediately', async () => {
   // b's timer never fires in this test, so any acknowledgement is a response to a probe.
   const b = await start('b', {}, { tick: 60_000 })
+  // a sends a probe at every tick of its timer, and waits long for acknowledgements.
   const a = await start('a', { b: b.port }, { tick: 20, probeTicks: 1, unacknowledgedTicksMax: 1000 })
   const toB = a.transport.traffic.of('b')
 
@@ -27,11 +28,13 @@ test('traffic between two members is counted on both sides', async () => {
   const toB = a.transport.traffic.of('b')
   await eventually(() => expect(toB.connected).toBe(true))
 
-  await eventually(() => expect(a.transport.send('b', 'bulk', [frame(1, 2, 3)])).toBe(true))
+  const payload = new Uint8Array(7)
+  await eventually(() => expect(a.transport.send('b', 'bulk', [payload])).toBe(true))
   await eventually(() => expect(b.recorder.frames).toHaveLength(1))
 
-  // The frame has a head of four bytes and a payload of seven. Any probes add to that.
-  expect(b.transport.traffic.of('a').receivedBytes).toBeGreaterThanOrEqual(4 + 7)
+  // Each frame begins with a head that has its length. Any probes add to the count.
+  const headBytes = 4
+  expect(b.transport.traffic.of('a').receivedBytes).toBeGreaterThanOrEqual(headBytes + payload.length)
   expect(toB.sentBytes).toBeGreaterThanOrEqual(b.transport.traffic.of('a').receivedBytes)
 })
 

@@ -1,26 +1,20 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
-import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
-import { type Channel, type Links, type Logger, type NodeId, handshakeFailure } from '../../core/index.ts'
-import { clientAddressOf, keepAlive, longestDelay, startInterval, setServerCertificates } from '../../platform/index.ts'
+import type { Channel, Links, Logger, NodeId } from '../../core/index.ts'
+import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import { systemFailure } from '../system-error.ts'
-import { Authentication, membershipProblem, type PeerTls } from './authentication.ts'
+import { Authentication } from './authentication.ts'
+import type { PeerTls } from './tls-settings.ts'
 import { ConnectionWarnings } from './connection-warnings.ts'
-import { IncomingConnection, type IncomingEvents } from './incoming-connection.ts'
+import { IncomingConnections } from './incoming-connections.ts'
 import { listen } from './listen.ts'
 import { MemberHosts } from './member-hosts.ts'
 import { OutgoingConnection } from './outgoing-connection.ts'
-import {
-  type AddressBook,
-  defaultLimits,
-  type Identity,
-  type Peer,
-  peerOf,
-  type TransportContext,
-  type TransportLimits,
-} from './peer.ts'
-import { DuplicateProcesses } from './duplicate-processes.ts'
+import type { Identity, TransportContext } from './context.ts'
+import { defaultLimits, type TransportLimits } from './limits.ts'
+import { peerOf, type AddressBook, type Peer } from './peer.ts'
+import { TlsServers } from './tls-servers.ts'
 import { Traffic } from './traffic.ts'
 
 /** The options of a transport. */
@@ -52,8 +46,6 @@ export interface TransportOptions {
 /** The period for which warnings are rate-limited, in ticks of the transport's timer. It is a minute by default. */
 const warningPeriodTicks = 120
 
-const socketOptions = { noDelay: true, ...keepAlive }
-
 /**
  * The network of a real member: its links to the peers over TCP.
  *
@@ -62,46 +54,27 @@ const socketOptions = { noDelay: true, ...keepAlive }
  *
  * Sending: the member names its peers in `reconfigure`, and the transport keeps three `OutgoingConnection`s to each.
  *
- * Receiving: a connection that a peer opens passes through three collections. It is in `tlsHandshakes` during its TLS
- * handshake (if any), in `awaitingAcceptance` until the member has accepted its greeting, and then in `accepted`.
+ * Receiving: the transport listens, and passes each connection that a peer opens to `IncomingConnections`.
  *
- * Time is counted in two units. A _tick_ is one period of the transport's timer, half a second by default. A _turn_ is
- * one iteration of the event loop. An incoming connection may deliver only a limited amount in each turn.
+ * A _tick_ is one period of the transport's timer, half a second by default.
  */
 export class Transport implements Links {
   private readonly options: TransportOptions
   private readonly limits: TransportLimits
   readonly traffic: Traffic = new Traffic()
   private readonly outgoing = new Map<NodeId, Readonly<Record<Channel, OutgoingConnection>>>()
-  /** Incoming connections whose greeting has not been accepted yet, the oldest first. */
-  private readonly awaitingAcceptance = new Set<IncomingConnection>()
-  /** Connections whose TLS handshake is in progress, by remote address and port. */
-  private readonly tlsHandshakes = new Map<string, Socket>()
-  /** Incoming connections that deliver frames, by `connectionKey`. */
-  private readonly accepted = new Map<string, IncomingConnection>()
+  private readonly incoming: IncomingConnections
   /** Outgoing connections that have frames waiting for `flush`. */
   private readonly unflushed: OutgoingConnection[] = []
-  /** Incoming connections that have reached their limit for this turn, and are resumed in the next. */
-  private readonly paused: IncomingConnection[] = []
+  /** One server for each address, with or without TLS. */
   private readonly servers: Server[] = []
-  /** One function for each TLS server, which stops it from following renewals of the certificates. */
-  private readonly renewalUnsubscribers: (() => void)[] = []
+  private readonly tlsServers: TlsServers
   /** What all connections share. It is undefined until `start` has finished. */
   private context: TransportContext | undefined
   /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
   private ticker: NodeJS.Timeout | undefined
-  /** The number of the current turn. */
-  private turn = 1
-  private isTurnEndScheduled = false
   private readonly warnings: ConnectionWarnings
-  /**
-   * Detects two live processes that run as the same member. It watches the member's urgent connection, on which a live
-   * process sends something in nearly every tick.
-   */
-  private readonly duplicateProcesses = new DuplicateProcesses((from) =>
-    this.accepted.get(connectionKey({ channel: 'urgent', from })),
-  )
   private ticks = 0
   private closed = false
 
@@ -109,6 +82,13 @@ export class Transport implements Links {
     this.options = options
     this.limits = { ...defaultLimits, ...options.limits }
     this.warnings = new ConnectionWarnings(options.log)
+    this.tlsServers = new TlsServers(this.limits, this.warnings)
+    this.incoming = new IncomingConnections({
+      warnings: this.warnings,
+      // The peer is evidently running, so there is no point in waiting before dialing it again.
+      onAccepted: (from, channel) => this.outgoing.get(from)?.[channel].endBackoff(),
+      onDisconnected: (from) => options.host.disconnected(from),
+    })
   }
 
   /** Listens, connects to its peers, and returns the port; throws `StartFailed` if the address cannot be used. */
@@ -168,40 +148,16 @@ export class Transport implements Links {
   }
 
   private createPeerServer(context: TransportContext): Server {
-    if (this.options.listen.secure === true) return this.createSecureServer(context)
-    return createServer(socketOptions).on('connection', (socket) => this.addIncoming(socket, context))
-  }
+    const onConnection = (socket: Socket): void => {
+      if (this.closed) socket.destroy()
+      else this.incoming.add(socket, context)
+    }
+    if (this.options.listen.secure !== true)
+      return createServer({ noDelay: true, ...keepAlive }).on('connection', onConnection)
 
-  private createSecureServer(context: TransportContext): Server {
     const { tls } = this.options
     if (tls === undefined) throw new Error('listening for peers with TLS requires a certificate')
-
-    const server = createTlsServer({
-      ...socketOptions,
-      ...tls.options(),
-      requestCert: true,
-      rejectUnauthorized: tls.trustsAnybody !== true,
-      handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
-    })
-
-    // The certificates are set again after each renewal. They are also set once now, although `createTlsServer` has
-    // them already, because only `setServerCertificates` turns off session tickets and trusts an intermediate CA.
-    const verifiesClients = true
-    const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
-    setCertificates()
-    this.renewalUnsubscribers.push(tls.onRenewed(setCertificates))
-
-    server.on('connection', (socket: Socket) => this.trackHandshake(socket))
-    server.on('tlsClientError', (error, socket) => this.refuseHandshake(error, socket))
-    server.on('secureConnection', (socket) => {
-      this.tlsHandshakes.delete(socketKey(socket))
-
-      // The CA has signed the peer's certificate, but it could still be that of a mere client.
-      const problem = membershipProblem(socket, tls)
-      if (problem === undefined) this.addIncoming(socket, context)
-      else this.refuseHandshake(new Error(problem), socket)
-    })
-    return server
+    return this.tlsServers.create(tls, onConnection)
   }
 
   /** Returns false if the frame was dropped: the peer is unknown or not connected, or its queue is full. */
@@ -260,7 +216,7 @@ export class Transport implements Links {
     const oldAddresses = channels?.urgent.peer.addresses
     if (JSON.stringify(oldAddresses) !== JSON.stringify(peer?.addresses)) {
       this.disconnect(id)
-      if (peer !== undefined) this.outgoing.set(id, this.channelsTo(peer, context))
+      if (peer !== undefined) this.outgoing.set(id, this.dialChannels(peer, context))
       return
     }
 
@@ -270,7 +226,7 @@ export class Transport implements Links {
 
   /** Closes the peer's incoming connections, so that it must be accepted again. */
   requireHandshake(peer: NodeId): void {
-    for (const incoming of this.accepted.values()) if (incoming.from === peer) incoming.destroy()
+    this.incoming.destroyAcceptedFrom(peer)
   }
 
   /** Bytes that wait for a peer in this process. */
@@ -301,13 +257,12 @@ export class Transport implements Links {
   /** The part that `close` and `destroy` have in common: stops the timer, and closes all incoming connections. */
   private beginClosing(): void {
     this.closed = true
-    for (const unsubscribe of this.renewalUnsubscribers) unsubscribe()
     clearInterval(this.ticker)
-    for (const socket of this.tlsHandshakes.values()) socket.destroy()
-    for (const incoming of [...this.awaitingAcceptance, ...this.accepted.values()]) incoming.destroy()
+    this.tlsServers.stop()
+    this.incoming.destroyAll()
   }
 
-  private channelsTo(peer: Peer, context: TransportContext): Readonly<Record<Channel, OutgoingConnection>> {
+  private dialChannels(peer: Peer, context: TransportContext): Readonly<Record<Channel, OutgoingConnection>> {
     const flushSoon = (connection: OutgoingConnection): void => this.flushSoon(connection)
     const channel = (name: Channel): OutgoingConnection => new OutgoingConnection(peer, name, context, flushSoon)
     const channels = { urgent: channel('urgent'), bulk: channel('bulk'), snapshot: channel('snapshot') }
@@ -334,116 +289,11 @@ export class Transport implements Links {
     for (const connection of this.unflushed.splice(0)) connection.flush()
   }
 
-  private addIncoming(socket: Socket, context: TransportContext): void {
-    if (this.closed) {
-      socket.destroy()
-      return
-    }
-
-    // Any process can connect, so the number of connections that are not known to be from members is limited.
-    if (this.awaitingAcceptance.size >= this.limits.strangersMax) {
-      const [oldest] = this.awaitingAcceptance
-      oldest?.reject(
-        `more than ${this.limits.strangersMax} connections are waiting for a handshake, and this was the oldest`,
-      )
-    }
-
-    this.awaitingAcceptance.add(new IncomingConnection(socket, context, this.incomingEvents))
-  }
-
-  /**
-   * Limits the number of TLS handshakes in progress, because each costs memory and CPU time and any process can start
-   * one.
-   */
-  private trackHandshake(socket: Socket): void {
-    if (this.tlsHandshakes.size >= this.limits.strangersMax) {
-      const [oldest] = this.tlsHandshakes.values()
-      oldest?.destroy()
-    }
-
-    const key = socketKey(socket)
-    this.tlsHandshakes.set(key, socket)
-    socket.once('close', () => {
-      if (this.tlsHandshakes.get(key) === socket) this.tlsHandshakes.delete(key)
-    })
-  }
-
-  private refuseHandshake(error: Error, socket: TLSSocket): void {
-    const problem = handshakeFailure(error, socket.authorizationError)
-    this.warnings.warn(`a connection to the peer address was refused: ${problem}`, {
-      from: undefined,
-      address: clientAddressOf(socket),
-    })
-    // Node.js leaves the socket open after a timeout of the handshake.
-    socket.destroy()
-  }
-
-  /** The callbacks through which every `IncomingConnection` reports to this transport. */
-  private readonly incomingEvents: IncomingEvents = {
-    // A rival is the connection of another live process that runs as the same member.
-    findRival: (incoming, answer) => this.duplicateProcesses.ask(incoming, answer),
-    // The member has accepted the connection, which replaces any older one of the same peer and channel.
-    welcomed: (incoming) => {
-      this.awaitingAcceptance.delete(incoming)
-      const key = connectionKey(incoming)
-      const older = this.accepted.get(key)
-      this.accepted.set(key, incoming)
-      older?.destroy()
-
-      // The peer is evidently running, so there is no point in waiting before dialing it again.
-      const { from, channel } = incoming
-      if (from !== undefined && channel !== undefined) this.outgoing.get(from)?.[channel].endBackoff()
-    },
-    closed: (incoming) => {
-      this.awaitingAcceptance.delete(incoming)
-      const key = connectionKey(incoming)
-      if (this.accepted.get(key) === incoming) this.accepted.delete(key)
-    },
-    // `lost` follows `closed` if the peer or the network has ended a working connection. The member is told only when
-    // the peer's last channel is lost. If it were told earlier, a frame could still arrive on another channel, and make
-    // the peer look alive again.
-    lost: (from) => {
-      const hasOtherChannel = [...this.accepted.values()].some((incoming) => incoming.from === from)
-      if (!hasOtherChannel) this.options.host.disconnected(from)
-    },
-    warn: (message, fields) => this.warnings.warn(message, fields),
-    turn: () => this.currentTurn(),
-    paused: (incoming) => this.paused.push(incoming),
-  }
-
-  /**
-   * Incoming connections ask for the turn in order to limit how much they deliver in each. The end of a turn is noticed
-   * only if a connection has asked during it, so an idle transport schedules nothing.
-   */
-  private currentTurn(): number {
-    this.scheduleEndOfTurn()
-    return this.turn
-  }
-
-  private scheduleEndOfTurn(): void {
-    if (this.isTurnEndScheduled) return
-    this.isTurnEndScheduled = true
-    setImmediate(() => {
-      this.isTurnEndScheduled = false
-      this.turn++
-      for (const incoming of this.paused.splice(0)) incoming.resume()
-    })
-  }
-
   private tick(): void {
     for (const connection of this.everyOutgoing()) connection.tick()
-    for (const incoming of this.accepted.values()) incoming.tick()
-    this.duplicateProcesses.tick()
+    this.incoming.tick()
 
     this.ticks++
     if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
   }
-}
-
-function socketKey({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`
-}
-
-function connectionKey({ channel, from }: Pick<IncomingConnection, 'channel' | 'from'>): string {
-  return `${channel} ${from}`
 }

@@ -7,7 +7,7 @@
 // present.
 
 import type { NodeId, Protocol, WithLater } from '../../../core/index.ts'
-import type * as current from '../../../runtime/run-participant.ts'
+import type * as current from '../../../runtime/participant-options.ts'
 
 export type MachineEnvironment<Message, Durable> = WithLater<current.MachineEnvironment<Message, Durable>, 'respond'>
 

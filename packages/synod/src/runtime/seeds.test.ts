@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { simpleMembership, type Introduction } from '../core/index.ts'
 import { writeContact } from '../member/index.ts'
-import { memberAt, reportOf } from './resolve-identity.ts'
+import { memberAt, reportOf } from './seeds.ts'
 
 // A joining member asks its seeds (running members) for their cluster and its membership. These tests check which
 // response it believes, for example after a recovery has created a new cluster beside survivors of the old one.
@@ -40,22 +40,21 @@ function conclude(...responses: Introduction[]): ReturnType<typeof reportOf> {
   return reportOf(responses, { engine: 'raft', peerUrl: urlOf('c'), seeds, tls: undefined, isSelf: () => false })
 }
 
-test('a joining member does not believe a survivor of the old cluster', () => {
-  // The cluster was recovered from a. Member b survives with the old cluster's ID, and a much higher commit index. The
-  // old cluster is known to be outdated if it lists a as a voter, because a now responds for another cluster. The last
-  // survivor does not list a, but loses because it is not waiting for c as a learner.
+// In the next two tests, a new cluster was recovered from a's data. Member b survives with the old cluster's ID, and a
+// much higher commit index. If b lists a as a voter, its cluster is outdated, because a now responds for another one.
+test.each([
+  { why: 'it lists a and c as voters', voters: 'abc', learners: '' },
+  { why: 'it lists a as a voter', voters: 'ab', learners: '' },
+  { why: 'it lists a as a voter, although it is waiting for c', voters: 'ab', learners: 'c' },
+  { why: 'it does not list a, but only the new cluster is waiting for c', voters: 'bc', learners: '' },
+])('a joining member does not believe a survivor of the old cluster: $why', ({ voters, learners }) => {
   const recovered = response('new', { decided: 3, voters: 'a', learners: 'c' })
-  const survivors = [
-    response('old', { decided: 900, voters: 'abc' }),
-    response('old', { decided: 900, voters: 'ab' }),
-    response('old', { decided: 900, voters: 'ab', learners: 'c' }),
-    response('old', { decided: 900, voters: 'bc' }),
-  ]
+  const survivor = response('old', { decided: 900, voters, learners })
 
-  for (const survivor of survivors)
-    expect(conclude(recovered, survivor)).toMatchObject({ newest: { cluster: 'new' }, self: 'c' })
+  expect(conclude(recovered, survivor)).toMatchObject({ newest: { cluster: 'new' }, self: 'c' })
+})
 
-  // This holds even if only the old cluster has added the member.
+test('a joining member does not believe a survivor of the old cluster, even if only that cluster has added it', () => {
   const notAdded = conclude(
     response('new', { decided: 3, voters: 'a' }),
     response('old', { decided: 900, voters: 'ab', learners: 'c' }),

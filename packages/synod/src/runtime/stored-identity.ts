@@ -1,0 +1,32 @@
+import { isError, type Ports } from '../core/index.ts'
+import { Directory, type Identity, type Peers } from '../member/index.ts'
+
+export type StoredIdentity = Identity & {
+  /** Whether the member has taken part in its cluster, or has a state that was restored from a backup. */
+  readonly isUsed: boolean
+} & Pick<Peers, 'introducers'>
+
+/** Returns the identity stored in a directory, or undefined if it has none. Throws if the directory is unusable. */
+export async function storedIdentity({
+  disk,
+  checksum,
+}: Pick<Ports, 'disk' | 'checksum'>): Promise<StoredIdentity | undefined> {
+  const directory = new Directory(disk, checksum)
+  const identity = await new Promise<Identity | Error | undefined>((resolve) => directory.readIdentity(resolve))
+  if (isError(identity)) throw identity
+  if (identity === undefined) return undefined
+
+  const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
+  const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
+
+  // A member may vote only after the others have confirmed its disk, which its `peers` file records. So a directory is
+  // unused if that file says "not confirmed", and no snapshot was restored into it. If the file or the listing cannot
+  // be read, the directory counts as used. Opening it will then report what is wrong.
+  const isUnconfirmed = peers !== undefined && 'confirmed' in peers && !peers.confirmed
+  const hasNoSnapshot = !isError(fileNames) && !fileNames.some((name) => name.startsWith('snapshot-'))
+  const isUnused = isUnconfirmed && hasNoSnapshot
+
+  // The other members' contacts (names and URLs), as an added member was told them when it joined.
+  const introducers = peers !== undefined && 'introducers' in peers ? peers.introducers : {}
+  return { ...identity, introducers, isUsed: !isUnused }
+}

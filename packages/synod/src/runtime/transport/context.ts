@@ -1,0 +1,44 @@
+import type { Logger, Milliseconds, NodeId } from '../../core/index.ts'
+import type { GuardedHost } from '../guarded-host.ts'
+import type { Authentication } from './authentication.ts'
+import type { TransportLimits } from './limits.ts'
+import type { Traffic } from './traffic.ts'
+
+/** The identity that this member sends on every new connection. */
+export interface Identity {
+  /** Cluster id, as 16 hexadecimal digits. */
+  readonly cluster: string
+  readonly id: NodeId
+  /** A random ID that was chosen when the data directory was created. A new ID shows that the old data is lost. */
+  readonly diskId: string
+  /** The name of the member's consensus engine. */
+  readonly protocol: string
+}
+
+/** What the connections of a transport share. */
+export interface TransportContext {
+  readonly identity: Identity
+  /** A random ID for this start of the process, which lets peers detect two processes that run as the same member. */
+  readonly process: string
+  /** This member's contact in the membership at the moment. */
+  readonly contact: () => string
+  /** The member, which receives the frames and decides on handshakes. */
+  readonly host: GuardedHost
+  /** For outgoing connections: authenticates the peers that are dialed with TLS. Undefined without certificates. */
+  readonly authentication: Authentication | undefined
+  /**
+   * For incoming connections: authenticates the peers that connect. Undefined if this member listens without TLS, and
+   * then every process that can connect is trusted.
+   */
+  readonly incomingAuthentication: Authentication | undefined
+  readonly limits: TransportLimits
+  /**
+   * Returns why a peer that runs the first release (0.1.0, build 78bc5fe) must be refused, or undefined to accept it.
+   */
+  readonly refuseFirstRelease: () => string | undefined
+  readonly traffic: Traffic
+  /** The round-trip time to a peer, or 0 if it is unknown or as short as on a local network. */
+  readonly roundTrip: (to: NodeId) => Milliseconds
+  readonly log: Logger
+  readonly random: () => number
+}

@@ -1,0 +1,91 @@
+import type { Server, Socket } from 'node:net'
+import { createServer, type TLSSocket } from 'node:tls'
+import { handshakeFailure } from '../../core/index.ts'
+import { clientAddressOf, keepAlive, longestDelay, setServerCertificates } from '../../platform/index.ts'
+import { membershipProblem } from './member-certificate.ts'
+import type { PeerTls } from './tls-settings.ts'
+import type { ConnectionWarnings } from './connection-warnings.ts'
+import type { TransportLimits } from './limits.ts'
+
+/**
+ * Creates the servers on which a transport listens with TLS, and looks after their connections until the TLS handshake
+ * is over. Only a connection whose certificate could be a member's is passed on to the transport.
+ */
+export class TlsServers {
+  private readonly limits: TransportLimits
+  private readonly warnings: ConnectionWarnings
+  /** Connections whose TLS handshake is in progress, by remote address and port. The oldest is first. */
+  private readonly handshakes = new Map<string, Socket>()
+  /** One function for each server, which stops it from following renewals of the certificates. */
+  private readonly renewalUnsubscribers: (() => void)[] = []
+
+  constructor(limits: TransportLimits, warnings: ConnectionWarnings) {
+    this.limits = limits
+    this.warnings = warnings
+  }
+
+  /** Returns a server that is not listening yet. The caller must close it. */
+  create(tls: PeerTls, onConnection: (socket: Socket) => void): Server {
+    const server = createServer({
+      noDelay: true,
+      ...keepAlive,
+      ...tls.options(),
+      requestCert: true,
+      rejectUnauthorized: tls.trustsAnybody !== true,
+      handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
+    })
+
+    // The certificates are set again after each renewal. They are also set once now, although `createServer` has them
+    // already, because only `setServerCertificates` turns off session tickets and trusts an intermediate CA.
+    const verifiesClients = true
+    const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
+    setCertificates()
+    this.renewalUnsubscribers.push(tls.onRenewed(setCertificates))
+
+    server.on('connection', (socket: Socket) => this.trackHandshake(socket))
+    server.on('tlsClientError', (error, socket) => this.refuseHandshake(error, socket))
+    server.on('secureConnection', (socket) => {
+      this.handshakes.delete(socketKey(socket))
+
+      // The CA has signed the peer's certificate, but it could still be that of a mere client.
+      const problem = membershipProblem(socket, tls)
+      if (problem === undefined) onConnection(socket)
+      else this.refuseHandshake(new Error(problem), socket)
+    })
+    return server
+  }
+
+  /** Stops following renewals of the certificates, and aborts the handshakes in progress. */
+  stop(): void {
+    for (const unsubscribe of this.renewalUnsubscribers) unsubscribe()
+    for (const socket of this.handshakes.values()) socket.destroy()
+  }
+
+  /** Limits the number of handshakes in progress, because each costs memory and CPU time, and anybody can start one. */
+  private trackHandshake(socket: Socket): void {
+    if (this.handshakes.size >= this.limits.strangersMax) {
+      const [oldest] = this.handshakes.values()
+      oldest?.destroy()
+    }
+
+    const key = socketKey(socket)
+    this.handshakes.set(key, socket)
+    socket.once('close', () => {
+      if (this.handshakes.get(key) === socket) this.handshakes.delete(key)
+    })
+  }
+
+  private refuseHandshake(error: Error, socket: TLSSocket): void {
+    const problem = handshakeFailure(error, socket.authorizationError)
+    this.warnings.warn(`a connection to the peer address was refused: ${problem}`, {
+      from: undefined,
+      address: clientAddressOf(socket),
+    })
+    // Node.js leaves the socket open after a timeout of the handshake.
+    socket.destroy()
+  }
+}
+
+function socketKey({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`
+}

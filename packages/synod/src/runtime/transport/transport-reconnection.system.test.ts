@@ -1,0 +1,69 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { afterEach, expect, test } from 'vitest'
+import { cleanUp, start } from '../../../test/fixtures/transport/transport-fixture.ts'
+import { eventually } from '../../../test/fixtures/transport/eventually.ts'
+import { freePorts } from '../../../../../verify/free-ports.ts'
+import { receivedTexts, sendWhenConnected, startAtPort, text } from '../../../test/fixtures/transport/exchanges.ts'
+
+// A transport keeps dialing a peer that is down or refuses it. `start('a', { b: port }, limits)` starts a transport for
+// member a that dials b. Its `recorder` notes what the member would receive, such as each new connection. The recorder's
+// `welcome` answers each greeting with a refusal, or with undefined to accept it.
+
+/** Nothing listens at this port. */
+const unusedPort = 1
+
+afterEach(cleanUp)
+
+test('without a connection, a frame is dropped and send returns false', async () => {
+  const a = await start('a', { b: unusedPort })
+
+  expect(a.transport.send('b', 'urgent', [text('x')])).toBe(false)
+  expect(a.transport.send('nobody', 'urgent', [text('x')])).toBe(false)
+  await eventually(() => expect(a.warnings.join()).toContain('no connection to b, retrying: connect ECONNREFUSED'))
+  expect(a.warnings.length).toBe(1)
+})
+
+test('a restarted peer is dialed again, and the member is notified', async () => {
+  const b = await startAtPort(await freePorts(1), 'b')
+  const a = await start('a', { b: b.port })
+  await sendWhenConnected(a, 'b', 'bulk', text('before'))
+  await eventually(() => expect(receivedTexts(b)).toEqual(['a: before']))
+
+  await b.transport.close()
+  await eventually(() => expect(a.transport.send('b', 'urgent', [text('lost')])).toBe(false))
+
+  const again = await startAtPort(b.port, 'b')
+  await eventually(() => expect(a.recorder.connections).toEqual(['b', 'b']))
+
+  await sendWhenConnected(a, 'b', 'bulk', text('after'))
+  await eventually(() => expect(receivedTexts(again)).toContain('a: after'))
+})
+
+test('a peer that connects is dialed immediately, whatever the backoff', async () => {
+  const port = await freePorts(1)
+  const a = await start('a', { b: port }, { backoffMin: 3_600_000, backoffMax: 3_600_000 })
+  // Let a's first attempt fail. Its next one would be in an hour.
+  await pause(50)
+  expect(a.recorder.connections).toEqual([])
+
+  const b = await startAtPort(port, 'b', { a: a.port })
+  await sendWhenConnected(a, 'b', 'snapshot', text('piece'))
+
+  await eventually(() => {
+    expect(a.recorder.connections).toEqual(['b'])
+    expect(receivedTexts(b)).toEqual(['a: piece'])
+  })
+})
+
+test('a refused peer is told why once, and retries later', async () => {
+  const b = await start('b')
+  b.recorder.welcome = (_, answer) => answer({ code: 'lost-disk', message: 'member a has lost its disk' })
+  const a = await start('a', { b: b.port })
+
+  await eventually(() => expect(a.recorder.refusals.length).toBeGreaterThan(0))
+  expect(a.recorder.refusals[0]).toEqual({ code: 'lost-disk', message: 'member a has lost its disk' })
+
+  b.recorder.welcome = (_, answer) => answer(undefined)
+  await sendWhenConnected(a, 'b', 'urgent', text('x'))
+  expect(a.warnings.filter((warning) => warning.includes('lost its disk')).length).toBe(1)
+})
