@@ -140,9 +140,8 @@ export class BackupDirectory {
     const backups = names.flatMap((name) => this.parseName(name) ?? [])
 
     const now = this.now()
-    return backups.toSorted(
-      (a, b) => b.revision - a.revision || Number(a.time > now) - Number(b.time > now) || b.time - a.time,
-    )
+    const futureLast = (a: Backup, b: Backup): number => Number(a.time > now) - Number(b.time > now)
+    return backups.toSorted((a, b) => b.revision - a.revision || futureLast(a, b) || b.time - a.time)
   }
 
   /** The inverse of `nameOf`. Returns undefined for any file that is not one of this member's backups. */

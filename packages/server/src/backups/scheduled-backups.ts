@@ -6,12 +6,13 @@ import { messageOf } from '../base/exit.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import { finishesWithin } from '../base/output/finishes-within.ts'
-import { StoreDatabase } from '../snapshots/store-database.ts'
+import type { StoreDatabase } from '../snapshots/store-database.ts'
 import { runBackupCommand } from './backup-command.ts'
 import { BackupDirectory, type Backup } from './backup-directory.ts'
 import { saveBackup, verifyBackup, type SavedFile } from './backup-file.ts'
 import { BackupMount } from './backup-mount.ts'
 import { BackupSpace } from './backup-space.ts'
+import { openConfirmedState } from './confirmed-state.ts'
 
 /** How often the schedule and the free disk space are checked. */
 const checkMs = 250
@@ -252,7 +253,8 @@ export class ScheduledBackups {
 
     try {
       const reserve = async (bytes: number): Promise<void> => this.space.reserve(bytes)
-      const written = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
+      const openDatabase = async (): Promise<StoreDatabase> => openConfirmedState(this.member, signal)
+      const written = await saveBackup(openDatabase, directory.partial, reserve, signal)
       await verifyBackup(directory.partial, written, signal)
 
       // If an existing backup has a higher revision than the new one, the cluster has probably lost data. The existing
@@ -268,41 +270,5 @@ export class ScheduledBackups {
     } finally {
       await rm(directory.partial, { force: true })
     }
-  }
-
-  /**
-   * Opens the store's current state after a linearizable read. Without that read, a member that is cut off from the
-   * others would replace good backups with copies of an old state.
-   */
-  private async readState(): Promise<StoreDatabase> {
-    const { member } = this
-    const { signal } = this.stopController
-    signal.throwIfAborted()
-
-    return new Promise((resolve, reject) => {
-      const fail = (why: string): void => {
-        signal.removeEventListener('abort', abort)
-        reject(new Error(why))
-      }
-      const abort = (): void => fail('the member is stopping')
-
-      // Called when the store has every write that was committed before the read.
-      const openStore = (): void => {
-        if (signal.aborted) return
-        // Do not back up a store that a repair has set back to an older state, or one that may be corrupt.
-        if (member.isRolledBack) return fail('this member is being repaired')
-        if (member.store.alarms.corrupt) return fail('the CORRUPT alarm is active')
-        signal.removeEventListener('abort', abort)
-        // The member calls this from its main loop, where an exception would halt it.
-        try {
-          resolve(new StoreDatabase(member.store))
-        } catch (error) {
-          reject(error)
-        }
-      }
-
-      signal.addEventListener('abort', abort)
-      member.read(openStore, ({ message }) => fail(`this member cannot reach a quorum (${message})`))
-    })
   }
 }

@@ -15,5 +15,6 @@ test('on Windows, where every writable file has mode 0666, none is reported as o
   const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32')
   onTestFinished(() => platform.mockRestore())
 
-  expect([isOpenToOthers({ mode: 0o666 }), isOpenToAll({ mode: 0o666 })]).toEqual([false, false])
+  expect(isOpenToOthers({ mode: 0o666 })).toBe(false)
+  expect(isOpenToAll({ mode: 0o666 })).toBe(false)
 })

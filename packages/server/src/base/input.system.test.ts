@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { temporaryFolder } from '../../test/fixtures/processes.ts'
 import { UsageError } from './exit.ts'
-import { NotText, readText } from './input.ts'
+import { readText } from './input.ts'
+import { NotText } from './text-decoding.ts'
 
 // Goal: input is read exactly, or rejected with the error's position. Method: small files, intact and damaged.
 

@@ -54,13 +54,13 @@ test('requests succeed while side jobs throw, and each job reports its error', a
 })
 
 test.for([
-  ['/console/', () => vi.spyOn(ClusterReport.prototype, 'hosts')],
-  ['/health', () => vi.spyOn(LocalMember.prototype, 'alarms')],
-  ['/readyz', () => vi.spyOn(LocalMember.prototype, 'alarms')],
-  ['/metrics', () => vi.spyOn(Exposition.prototype, 'text')],
-] as const)('an exception in %s fails only that request, and is logged', async ([path, spy]) => {
+  { path: '/console/', spyOnUsedMethod: () => vi.spyOn(ClusterReport.prototype, 'hosts') },
+  { path: '/health', spyOnUsedMethod: () => vi.spyOn(LocalMember.prototype, 'alarms') },
+  { path: '/readyz', spyOnUsedMethod: () => vi.spyOn(LocalMember.prototype, 'alarms') },
+  { path: '/metrics', spyOnUsedMethod: () => vi.spyOn(Exposition.prototype, 'text') },
+])('an exception in $path fails only that request, and is logged', async ({ path, spyOnUsedMethod }) => {
   node.complaints.length = 0
-  spy().mockImplementation(bug)
+  spyOnUsedMethod().mockImplementation(bug)
 
   expect((await askHttp(node.port, 'GET', path)).status).toBe(500)
   expect(node.complaints.join()).toMatch(/a handler failed|cannot collect the metrics/)
@@ -73,18 +73,16 @@ test('an exception while keys are counted fails only the load report', async () 
 })
 
 // The logger can fail too, so `guardedLogger` reports its first failure as a warning of the process, and no later one.
-// The cases are an `info` method that throws, and one that returns a rejected promise.
-test.for([bug, (): unknown => Promise.reject(new Error('a bug'))])(
-  'a failing logger causes a process warning (%#)',
-  async (info) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    const log = guardedLogger({ ...silent, info })
+test.for([
+  { failure: 'throws', info: bug },
+  { failure: 'rejects', info: (): unknown => Promise.reject(new Error('a bug')) },
+])('a logger that $failure causes a process warning', async ({ info }) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const log = guardedLogger({ ...silent, info })
 
-    for (const message of ['first', 'second']) log.info(message)
-    await Promise.resolve()
+  for (const message of ['first', 'second']) log.info(message)
+  // Let the rejections be handled.
+  await Promise.resolve()
 
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining('"first"'), { detail: expect.stringContaining('a bug') }],
-    ])
-  },
-)
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('"first"'), { detail: expect.stringContaining('a bug') }]])
+})

@@ -1,25 +1,17 @@
 import { connect, createServer } from 'node:net'
-import type { Socket } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { serve } from 'synod/internal/grpc'
-import { TestAuthority } from '../../test/fixtures/certificates.ts'
-import { OneNode, silent } from '../../test/fixtures/one-node.ts'
+import type { OneNode } from '../../test/fixtures/one-node.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
+import { startedNode } from '../../test/fixtures/started-node.ts'
 
 // Goal: a command that one member certainly did not execute is retried at the next. Method: run commands against two
 // endpoints, of which the first cannot serve.
 //
 // Exit code 1 is a "definite" failure: the write was not applied. An unknown outcome would say so, and exit with 3.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `OneNode` gives a server with
-// the real API, but with a fake replica in place of a cluster: a test sets the fields of `replica` to simulate
-// failures.
-
-async function startNode(): Promise<OneNode> {
-  const node = await new OneNode().start()
-  onTestFinished(() => node.stop())
-  return node
-}
+// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
+// replica in place of a cluster: a test sets the fields of `replica` to simulate failures.
 
 const unavailableMembers: { what: string; makeUnavailable: (node: OneNode) => void; message: string }[] = [
   {
@@ -41,8 +33,8 @@ const unavailableMembers: { what: string; makeUnavailable: (node: OneNode) => vo
 test.each(unavailableMembers)(
   '$what is skipped, and as the only endpoint gives a definite failure',
   async ({ makeUnavailable, message }) => {
-    const first = await startNode()
-    const second = await startNode()
+    const first = await startedNode()
+    const second = await startedNode()
     makeUnavailable(first)
     const both = ['--endpoints', `${first.url},${second.url}`]
 
@@ -57,7 +49,7 @@ test.each(unavailableMembers)(
 )
 
 test('an empty entry in --endpoints is reported', async () => {
-  const { url } = await startNode()
+  const { url } = await startedNode()
 
   for (const endpoints of [',', `${url},`])
     expect(await runHere(['status', '--endpoints', endpoints])).toMatchObject({
@@ -78,13 +70,14 @@ async function rawServer(onConnection: (socket: Socket) => void = () => {}): Pro
     server.close()
   })
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
-  return `http://127.0.0.1:${Object(server.address()).port}`
+  const { port } = server.address() as AddressInfo
+  return `http://127.0.0.1:${port}`
 }
 
 test('a frozen member that accepts connections is skipped, and gives a definite failure', async () => {
   // A server that never responds looks like a member whose process is frozen.
   const frozen = await rawServer()
-  const node = await startNode()
+  const node = await startedNode()
   const both = ['--endpoints', `${frozen},${node.url}`]
 
   for (const command of [
@@ -106,68 +99,17 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
 })
 
 test('a slow member is still used if no other one is ready sooner', async () => {
-  const node = await startNode()
+  const node = await startedNode()
   // This server forwards to the node, but only after 1.5 s.
   const slow = await rawServer((socket) => {
     setTimeout(() => socket.pipe(connect(node.port, '127.0.0.1')).pipe(socket), 1500)
   })
 
-  const endpoints = `${slow},${await rawServer()}`
+  const frozen = await rawServer()
 
-  const put = await runHere(['put', 'a', '1', '--endpoints', endpoints])
+  const put = await runHere(['put', 'a', '1', '--endpoints', `${slow},${frozen}`])
 
   expect(put).toMatchObject({ code: 0, stderr: '' })
   // An empty store has revision 1, so the write was applied exactly once.
   expect(node.etcd.member.store.revision).toBe(2)
-})
-
-/** Starts a TLS server with a certificate from an unknown CA. It has no routes, since no test gets as far as a call. */
-async function startSecure(): Promise<string> {
-  const authority = new TestAuthority()
-  const issued = authority.issue({ purposes: ['server'] })
-  const server = serve({
-    routes: new Map(),
-    log: silent,
-    tls: {
-      options: () => ({ cert: issued.certificate, key: issued.key }),
-      onRenewed: () => () => undefined,
-      requiresCertificate: false,
-      refuses: () => undefined,
-    },
-  })
-  onTestFinished(() => server.close())
-  return `127.0.0.1:${(await server.listen('127.0.0.1', 0)).port}`
-}
-
-test.each(['doctor', 'status'])("%s says that it has rejected the member's certificate", async (command) => {
-  const { code, stdout } = await runHere([command, '--endpoints', `https://${await startSecure()}`])
-
-  expect(code).toBe(1)
-  expect(stdout).toContain('this command does not trust it: its certificate was issued by an untrusted CA')
-  expect(stdout).not.toContain('refuse')
-})
-
-test('mixing plaintext and TLS gives an explanation and a definite failure', async () => {
-  const secure = await startSecure()
-  const node = await startNode()
-  const mismatches = [
-    { flags: ['--endpoints', secure], message: 'This port requires TLS: use https://, and pass its CA with --cacert' },
-    {
-      flags: ['--endpoints', node.url.replace('http:', 'https:'), '--insecure-skip-tls-verify'],
-      message:
-        'the other side speaks plaintext where TLS is expected: check whether the URL should be http:// or https://',
-    },
-  ]
-
-  for (const { flags, message } of mismatches) {
-    for (const command of [['put', 'a', '1'], ['get', 'a'], ['status']]) {
-      const { code, stdout, stderr } = await runHere([...command, ...flags])
-      expect(code).toBe(1)
-      expect(stdout + stderr).toContain(message)
-      expect(stderr).not.toContain('unknown')
-    }
-  }
-
-  // Another member may be asked instead.
-  expect(await runHere(['put', 'a', '1', '--endpoints', `${secure},${node.url}`])).toMatchObject({ code: 0 })
 })

@@ -1,32 +1,27 @@
 import { Argument, Command, CommanderError } from 'commander'
 import { addCommand } from '../terminal/add-command.ts'
-import type { Attack } from 'synod/internal/lab/pbft'
 import type { Done } from '../terminal/add-command.ts'
 import { addAuthCommands } from './auth/auth-program.ts'
 import { addCertificates } from './auth/certificates-program.ts'
-import type { DevOptions } from './dev/cluster-dev.ts'
 import { addClusterCommands } from './cluster/cluster-program.ts'
 import { completionFor, shellNames } from './completion.ts'
 import type { Shell } from './completion.ts'
 import { addKubernetes } from './kubernetes/kubernetes-program.ts'
 import { addKvCommands } from './kv/kv-program.ts'
 import { addLeaseCommands } from './lease/lease-program.ts'
-import { printableLines, printError, printLine, printWarning } from '../terminal/output.ts'
+import { printableLines, printError, printLine } from '../terminal/output.ts'
 import { addEtcd, withEtcdCommand } from './start/etcd-program.ts'
-import { applyDefaultDataDir, checkAbandonedDataDir } from '../config/default-data-dir.ts'
-import { addEtcdFlags, takeEtcdFlags } from '../config/etcd/apply-etcd-flags.ts'
-import { checkEtcdctlVariables, checkEtcdVariables } from '../config/etcd/etcd-variables.ts'
-import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
+import { applyDefaultDataDir } from '../config/default-data-dir.ts'
+import { CommandError, exitCodes } from '../base/exit.ts'
 import { checkEnvironment, coversEnvironment } from '../config/environment.ts'
-import { addSettings, exitCodeOf, expandBooleanFlags, integerIn } from '../config/options.ts'
-import { sharedSettings, startSettingGroups, startSettings } from '../config/start-settings.ts'
-import type { StartOptions } from '../config/start-settings.ts'
+import { exitCodeOf, expandBooleanFlags } from '../config/options.ts'
 import { synodCommit, synodVersion } from '../base/version.ts'
 import { addDoctor } from './doctor/program.ts'
 import { addAudit } from './audit/audit-program.ts'
-import { addStudyCommands, addRegisteredProtocols } from '../study/program.ts'
-
-type Environment = Readonly<Record<string, string | undefined>>
+import { addRegisteredProtocols, addStudyCommands } from '../study/program.ts'
+import { addDevCluster } from './dev/dev-program.ts'
+import { checkVariablesMeantForEtcd, etcdSettingsHook, memberSettingsHook, type Environment } from './settings-hooks.ts'
+import { addStart } from './start/start-program.ts'
 
 /**
  * The `synod` command line, as called by main.ts. Runs the command in `processArgv`, which has the form of
@@ -188,142 +183,6 @@ export function createProgram(argv: readonly string[], environment: Environment,
       done(exitCodes.ok)
     })
   return program
-}
-
-/**
- * Synod does not read the environment variables of etcd and etcdctl, so a user who has set them gets a warning or an
- * error. Commands that run a member report this in the member's log. This function covers the commands without a log:
- * the client commands, and `restore`.
- */
-function checkVariablesMeantForEtcd(command: Command, environment: Environment): void {
-  const isClientCommand = command.options.some(({ long }) => long === '--endpoints')
-  if (isClientCommand) for (const warning of checkEtcdctlVariables(command, environment)) printWarning(warning)
-
-  if (command.name() !== 'restore') return
-  const { warnings, errors } = checkEtcdVariables(command, environment)
-  if (errors.length > 0) throw new UsageError(errors.join('\n'))
-  for (const warning of warnings) printWarning(warning)
-}
-
-/**
- * Returns a hook that completes a member's settings before the command runs. It applies the configuration file, which
- * flags and environment variables override, and translates etcd's flags.
- *
- * The hook prints nothing. It passes what it finds to the command as three extra options:
- *
- * - `settingLines`: where the configuration file has each setting, for error messages.
- * - `ignored`: warnings about settings that have no effect.
- * - `unread`: errors about ETCD_* variables that would be unsafe to ignore.
- */
-function memberSettingsHook(environment: Environment): (command: Command) => Promise<void> {
-  return async (command) => {
-    const { configFile } = command.opts<StartOptions>()
-    const warnings: string[] = []
-    if (configFile !== undefined) {
-      const { applyConfigFile } = await import('../config/config-file.ts')
-      const fileSettings = applyConfigFile(command, configFile)
-      if (fileSettings.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
-      warnings.push(...fileSettings.overridden)
-      checkAbandonedDataDir(command, environment)
-      command.setOptionValue('settingLines', fileSettings)
-    }
-
-    warnings.push(...takeEtcdFlags(command))
-    const variables = checkEtcdVariables(command, environment)
-    command.setOptionValue('ignored', [...warnings, ...variables.warnings])
-    command.setOptionValue('unread', variables.errors)
-  }
-}
-
-/**
- * `memberSettingsHook` for `synod etcd`. That hook normally reports the ETCD_* variables as ignored. `synod etcd` does
- * apply them, so here the hook gets an empty environment, in which it finds none to report.
- */
-function etcdSettingsHook(): (command: Command) => Promise<void> {
-  return memberSettingsHook({})
-}
-
-function addStart(program: Command, environment: Environment, done: Done): void {
-  const description =
-    'Run one member. Without options, this is a durable single-member cluster that listens only on loopback.'
-  const start = addCommand(program, 'start', description, [])
-  for (const [heading, settings] of Object.entries(startSettingGroups))
-    addSettings(start.optionsGroup(`${heading}:`), settings)
-
-  addEtcdFlags(start)
-    .addHelpText(
-      'after',
-      `
-Other etcd flags are translated, ignored with a warning, or rejected with an
-explanation.
-
-Examples:
-  synod start
-  synod start --config-file synod.yaml    # name: a, data-dir: /var/lib/synod …
-  synod start --name a --listen-client-urls http://10.0.0.1:2379 \\
-    --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380 \\
-    --insecure-peers
-  synod certificates create --help        # how to set up TLS`,
-    )
-    .hook('preAction', memberSettingsHook(environment))
-    .action(async (options: StartOptions) => done(await (await import('./start/start.ts')).start(options)))
-}
-
-function addDevCluster(program: Command, environment: Environment, done: Done): void {
-  const cluster = program
-    .command('cluster')
-    .description('Run a local development cluster (synod cluster dev).')
-    .exitOverride()
-  const dev = addCommand(cluster, 'dev', 'Run a cluster on this machine, with one process per member.', [
-    {
-      flag: '--nodes',
-      argument: 'count',
-      fallback: 3,
-      parse: integerIn(1, 13),
-      description: 'Number of members, at most 13',
-    },
-    {
-      flag: '--data-dir',
-      argument: 'directory',
-      fallback: 'synod-data',
-      description: "Directory for the members' data and logs",
-    },
-    {
-      flag: '--base-port',
-      argument: 'port',
-      fallback: 2379,
-      parse: integerIn(1, 65_500),
-      description: 'First port. Clients use this port, +2, +4 and so on. Peers use +1, +3, +5',
-    },
-    { flag: '--tls', description: 'Use TLS. The first start creates certificates in the data directory' },
-    {
-      flag: '--adversary',
-      argument: 'list',
-      description: 'With --engine pbft: the members that misbehave and their attacks, such as m2=equivocate',
-      environment: false,
-    },
-    ...sharedSettings,
-    { flag: '--log-outputs', argument: 'list', choices: ['default', 'stderr'], hidden: true, description: 'etcd flag' },
-  ])
-
-  addEtcdFlags(dev)
-    .addHelpText('after', '\nExamples:\n  synod cluster dev --nodes 5\n  synod cluster dev --tls --data-dir tls-data')
-    .hook('preAction', memberSettingsHook(environment))
-    .action(async (options: DevOptions) =>
-      done(await (await import('./dev/cluster-dev.ts')).clusterDev(options, environment)),
-    )
-
-  // `cluster dev` starts Byzantine members with this hidden command. It is deliberately not an option of `start`.
-  const attack = { flag: '--attack', argument: 'name', required: true, environment: false } as const
-  const adversary = addSettings(cluster.command('adversary', { hidden: true }), [
-    ...startSettings,
-    { ...attack, description: 'How the member violates the protocol' },
-  ])
-  adversary
-    .exitOverride()
-    .action(async (options: StartOptions & { readonly attack: Attack }) =>
-      done(await (await import('./start/start.ts')).start(options, { attack: options.attack })),
-    )
 }
 
 function addCompletion(program: Command, done: Done): void {

@@ -2,7 +2,8 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import type { NodeId } from 'synod/internal/core'
 import { messageOf, UsageError } from '../base/exit.ts'
 import type { ClusterIdentity } from '../base/identity.ts'
-import { decodeText, readStartupFile } from '../base/input.ts'
+import { readStartupFile } from '../base/input.ts'
+import { decodeText } from '../base/text-decoding.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 
 // With `--engine pbft`, members sign their messages. Each has its own private key, and all have the same list of public

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { isError } from 'synod/internal/core'
-import { threadProgram } from '../base/package-files.ts'
+import { threadProgram } from '../base/thread-programs.ts'
 
 /** Hashes a password, or compares it with a hash. */
 export interface PasswordTask {

@@ -1,103 +1,19 @@
-import { execFileSync } from 'node:child_process'
-import { closeSync, constants, existsSync, openSync, readFileSync, readSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'
-import { silent } from '../../../test/fixtures/one-node.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
-import { createLogger } from '../../cli/start/logging.ts'
-import { AuditFile, checkAuditFile } from '../../observe/request-log/audit-file.ts'
 
-// Goal: the reader of a log cannot stall a member, and no gap in a log is hidden. Method: real FIFOs, and members
-// whose standard output is a socket.
+// Goal: a member reopens its log on request, and the reader of its standard output cannot stall it. Method: member
+// processes, whose standard output is a socket.
 
+/** A path that does not exist yet, in a folder that is removed when the test ends. */
 function newPath(): string {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   return join(folder.path, 'new')
 }
-
-function createFifo(path = newPath()): string {
-  execFileSync('mkfifo', [path])
-  return path
-}
-
-const openReader = (path: string): number => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
-
-/** Returns 0 if the writer has not written anything yet. */
-function readAvailable(reader: number, buffer: Buffer): number {
-  try {
-    return readSync(reader, buffer)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return 0
-    throw error
-  }
-}
-
-/** Advances the fake clock until the condition holds. Files are opened and written in real time. */
-async function advanceUntil(holds: () => boolean): Promise<void> {
-  while (!holds()) await vi.advanceTimersByTimeAsync(100)
-}
-
-/** Reads JSON lines up to the one that ends with `end`, and closes the reader. */
-async function readUntil(reader: number, end: string): Promise<Record<string, unknown>[]> {
-  const buffer = Buffer.alloc(65_536)
-  let text = ''
-  while (!text.endsWith(`${end}\n`)) {
-    await (vi.isFakeTimers() ? vi.advanceTimersByTimeAsync(500) : sleep(5))
-    text += buffer.toString('utf8', 0, readAvailable(reader, buffer))
-  }
-  closeSync(reader)
-  return text
-    .trimEnd()
-    .split('\n')
-    .map((line) => JSON.parse(line) as Record<string, unknown>)
-}
-
-test('a stalled reader later gets whole lines in order, and the number of dropped ones', async () => {
-  const path = createFifo()
-  const reader = openReader(path)
-  const log = createLogger('info', 'json', { outputs: path })
-
-  // 2 MB of lines are more than the FIFO and the log's queue of 1 MiB can hold, and nobody reads meanwhile.
-  for (let n = 0; n < 500; n++) log.info('x'.repeat(4096), { n })
-  const lines = await readUntil(reader, 'could not be written"}')
-
-  const gapNotice = lines.pop()
-  expect(gapNotice).toMatchObject({ dropped: 500 - lines.length })
-  expect(lines.map(({ n }) => n)).toEqual([...lines.keys()])
-})
-
-test("the audit log's reader may start late, replace its FIFO, and be absent when the member stops", async () => {
-  const path = createFifo()
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
-  const errors: string[] = []
-  checkAuditFile(path)
-  const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) })
-
-  // The FIFO has no reader yet.
-  file.append({ n: 1 })
-  await advanceUntil(() => errors.length > 0)
-  expect(await readUntil(openReader(path), '}')).toEqual([{ n: 1 }])
-
-  // The reader replaces the FIFO while a record waits.
-  rmSync(path)
-  file.append({ n: 2 })
-  await vi.advanceTimersByTimeAsync(1000)
-  execFileSync('mkfifo', [path])
-  expect(await readUntil(openReader(path), '}')).toEqual([{ n: 2 }])
-
-  // Nobody reads when the file is closed, so closing gives up after three seconds.
-  file.append({ n: 3 })
-  await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
-
-  expect(errors[0]).toContain('cannot write the audit log')
-  expect(errors.at(-1)).toContain('are lost')
-  await expect.poll(() => vi.getTimerCount()).toBe(0)
-})
 
 /** Starts `synod start` as a process, and waits until it serves. `member.said` waits for a pattern in its output. */
 async function startMember(...flags: string[]): Promise<{ member: Running; port: number }> {
@@ -149,12 +65,12 @@ test('both logs share standard output, and the member serves and stops while nob
   // When reading resumes, the lines of both logs are whole and complete.
   await stall(2)
   member.child.stdout?.resume()
-  await member.said(/KV\/Compact","upTo":2,"outcome/)
-  const lines = member.stdout
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => JSON.parse(line) as object)
-  expect(lines.filter((line) => 'outcome' in line && 'operations' in line)).toHaveLength(10)
+  const auditRecordOfCompaction = /KV\/Compact","upTo":2,"outcome/
+  await member.said(auditRecordOfCompaction)
+  const completeLines = member.stdout.split('\n').slice(0, -1)
+  const records = completeLines.map((line) => JSON.parse(line) as object)
+  const auditedTransactions = records.filter((record) => 'outcome' in record && 'operations' in record)
+  expect(auditedTransactions).toHaveLength(10)
 
   // The member stops although nobody reads, and says that records are lost.
   await stall(3)

@@ -92,6 +92,6 @@ Examples:
     .exitOverride()
     .addHelpText('after', '\nExample:\n  synod certificates show certificates/ca.crt certificates/members/*/*.crt')
     .action(async (files: string[], options: { readonly json?: boolean }) =>
-      done(await (await import('./certificates-commands.ts')).showCommand(files, options)),
+      done(await (await import('./certificates-show.ts')).showCommand(files, options)),
     )
 }

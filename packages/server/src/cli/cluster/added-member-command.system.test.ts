@@ -1,53 +1,19 @@
 import { writeFileSync } from 'node:fs'
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
+import { configFromCommand, member } from '../../../test/fixtures/membership/added-member-config.ts'
 import { temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { applyConfigFile } from '../../config/config-file.ts'
 import { addSettings } from '../../config/options.ts'
 import { startSettings, type StartOptions } from '../../config/start-settings.ts'
-import type { Member } from '../../proto/message-types.ts'
 import { parseAddress } from '../../config/addresses.ts'
 import { resolveConfig } from '../../config/resolve-config.ts'
-import type { ServerConfig } from '../../config/server-config.ts'
 import { addedMemberCommand } from './added-member-command.ts'
 
-// Goal: `synod start` accepts the command that `member add` prints, wherever the members run. Method: parse and
-// validate its flags as `start` does.
-
-function member(id: bigint, name: string, peerUrls: readonly string[], clientUrls: readonly string[] = []): Member {
-  return { id, name, peerUrls, clientUrls, isLearner: false }
-}
-
-/** The configuration that results from the printed command for a member with this name and peer URL. */
-function configFromCommand(name: string, peerUrl: string, members: readonly Member[], engine = 'raft'): ServerConfig {
-  // The member list already includes the new member, which has no name until it starts.
-  const all = [...members, member(9n, '', [peerUrl])]
-  const { command, clientUrl } = addedMemberCommand(name, parseAddress(peerUrl, ''), all, engine)
-
-  // Turn each `--some-flag=value` into the option `someFlag`. A flag without a value is true.
-  const [, ...words] = command.replaceAll("'", '').split(/ (?=--)/)
-  const options = words.map((word) => {
-    const [flag = '', ...value] = word.slice(2).split('=')
-    const optionName = flag.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-    return [optionName, value.join('=') || true]
-  })
-
-  const config = resolveConfig({ ...defaults, ...Object.fromEntries(options) })
-  expect(config.clientAddresses).toMatchObject([{ url: clientUrl }])
-  return config
-}
-
-const defaults = {
-  initialClusterToken: 'synod-cluster',
-  heartbeatInterval: 100,
-  electionTimeout: 1000,
-  quotaBackendBytes: 0,
-  snapshotCount: 1,
-  maxRequestBytes: 1024,
-  logLevel: 'info',
-  logFormat: 'auto',
-  engine: 'raft',
-} as const
+// Goal: `synod start` accepts the command that `member add` prints, wherever the members run.
+//
+// `member(id, name, peerUrls, clientUrls)` is an entry of the member list. `configFromCommand(name, peerUrl, members)`
+// builds the command for a new member beside them, and resolves its flags as `start` does.
 
 describe('the command that starts a member', () => {
   test('uses certificates from the working directory if the others use TLS', () => {
@@ -67,34 +33,9 @@ describe('the command that starts a member', () => {
 
     expect(config.tls.clients).toBeUndefined()
   })
+})
 
-  test('picks an unused client port when all members share a machine', () => {
-    const config = configFromCommand('m4', 'http://127.0.0.1:2378', [
-      member(1n, 'm1', ['http://127.0.0.1:2380'], ['http://127.0.0.1:2379']),
-      member(2n, 'm2', ['http://localhost:2382'], ['http://localhost:2381']),
-    ])
-
-    // The search starts at the peer port, 2378, and the ports up to 2382 are taken.
-    expect(config.clientAddresses).toMatchObject([{ host: '127.0.0.1', port: 2383 }])
-    expect(config.state).toBe('existing')
-    expect(config.warnings).toEqual([])
-  })
-
-  // Each row has the new member's peer URL, the client ports of the members at 10.0.0.1 and 10.0.0.2, and the result.
-  test.each([
-    ['http://10.0.0.4:2380', [4001, 4001], 4001], // The port that all others have.
-    ['http://10.0.0.4:2380', [4001, 4002], 2379], // The default, because the others disagree.
-    ['http://10.0.0.4:4001', [4001, 4001], 4002], // The next port, because its own peer port is in the way.
-    ['http://10.0.0.1:2390', [2379, 2379], 2391], // On a shared host, the port after its peer port.
-    ['http://10.0.0.1:65535', [2379, 2379], 1024], // There is no port after that one, so the search wraps around.
-  ])('at %s, beside client ports %j, serves clients on port %i', (peerUrl, ports, port) => {
-    const members = ports.map((clientPort, i) =>
-      member(BigInt(i + 1), `m${i + 1}`, [`http://10.0.0.${i + 1}:2380`], [`http://10.0.0.${i + 1}:${clientPort}`]),
-    )
-
-    expect(configFromCommand('m4', peerUrl, members).clientAddresses).toMatchObject([{ port }])
-  })
-
+describe('the command that joins the cluster', () => {
   test("uses the cluster's engine", () => {
     const members = [member(1n, 'm1', ['http://127.0.0.1:2380'])]
     for (const engine of ['raft', 'multi-paxos'])
@@ -134,7 +75,7 @@ test('the lines for a configuration file configure the same member as the comman
   const peerUrl = 'http://[fd00::4]:2380'
   const members = [member(1n, 'm1', ['http://[fd00::1]:2380'], ['http://[fd00::1]:2379'])]
   // YAML would read the name 007 as a number unless it is quoted.
-  const { configLines } = addedMemberCommand('007', parseAddress(peerUrl, ''), members, 'raft')
+  const { configLines } = addedMemberCommand('007', parseAddress(peerUrl, '--peer-urls'), members, 'raft')
   using folder = temporaryFolder()
   const file = `${folder.path}/synod.yaml`
   writeFileSync(file, [...configLines, 'insecure-peers: true'].join('\n'))

@@ -11,19 +11,38 @@ import { capacityText } from './capacity.ts'
 
 const gibibyte = 2 ** 30
 
-// Each row has the quota, the store's share of the heap and the machine's memory in GiB, and the expected text.
-// A "small key" has 128 bytes together with its value.
+// Sizes are in GiB, and `heap` is the store's share of the heap. A "small key" has 128 bytes together with its value.
 test.each([
-  [2, 2, 24, /^capacity for 2\.0 GiB .* 8,388,608 small keys .* the quota/],
-  [
-    8,
-    2,
-    12,
-    /^capacity for 4\.0 GiB .* 16,777,216 small keys .* a third of the 12\.0 GiB of memory .* quota of 8\.0 GiB$/,
-  ],
-  [8, 0.5, 24, /^capacity for 8\.0 GiB .* 26,843,545 small keys .* the Node\.js heap, .* 512\.0 MiB/],
-  [16, 2, 64, /^capacity for 16\.0 GiB .* 33,554,432 small keys .* the maximum number of keys/],
-])('a quota of %d GiB, with %d GiB of heap and %d GiB of memory', (quota, heap, machine, expected) => {
+  {
+    limit: 'the quota',
+    quota: 2,
+    heap: 2,
+    machine: 24,
+    expected: /^capacity for 2\.0 GiB .* 8,388,608 small keys .* the quota/,
+  },
+  {
+    limit: "the machine's memory",
+    quota: 8,
+    heap: 2,
+    machine: 12,
+    expected:
+      /^capacity for 4\.0 GiB .* 16,777,216 small keys .* a third of the 12\.0 GiB of memory .* quota of 8\.0 GiB$/,
+  },
+  {
+    limit: 'the heap',
+    quota: 8,
+    heap: 0.5,
+    machine: 24,
+    expected: /^capacity for 8\.0 GiB .* 26,843,545 small keys .* the Node\.js heap, .* 512\.0 MiB/,
+  },
+  {
+    limit: 'the key count',
+    quota: 16,
+    heap: 2,
+    machine: 64,
+    expected: /^capacity for 16\.0 GiB .* 33,554,432 small keys .* the maximum number of keys/,
+  },
+])('the capacity is limited by $limit', ({ quota, heap, machine, expected }) => {
   const config = { quotaBytes: quota * gibibyte, storeHeapBytes: heap * gibibyte }
 
   expect(capacityText(config, { heapBytes: Infinity, machineBytes: machine * gibibyte })).toMatch(expected)

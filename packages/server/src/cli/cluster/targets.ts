@@ -7,7 +7,7 @@ import { hexadecimal } from '../../base/identity.ts'
 import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import type { Client, ClientOptions } from '../client.ts'
-import { askKnownMembers } from './member-commands.ts'
+import { askKnownMembers } from './members/membership-requests.ts'
 
 export interface TargetOptions extends ClientOptions {
   /** The flag `--cluster`: query all members that the first responding endpoint knows, not just `--endpoints`. */

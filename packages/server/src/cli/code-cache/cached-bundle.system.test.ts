@@ -68,10 +68,16 @@ test('a FIFO in place of the cache is replaced', async () => {
 
 // Most tests start members with Node's own loader, which supports both features, so they would not notice such a use.
 test("a member's files use neither import() nor require.resolve, which cached code lacks", () => {
+  // `main` is the entry point of the real bundle of `synod`.
   const folder = dirname(main)
-  const filesThatUseThem = readdirSync(folder)
-    .filter((name) => name.endsWith('.cjs'))
-    .filter((name) => /[ (\t]import\([^)]|\brequire\.resolve\(/.test(readFileSync(join(folder, name), 'latin1')))
+  const dynamicImport = /[ (\t]import\([^)]/
+  const requireResolve = /\brequire\.resolve\(/
+  const bundleFiles = readdirSync(folder).filter((name) => name.endsWith('.cjs'))
+
+  const filesThatUseThem = bundleFiles.filter((name) => {
+    const source = readFileSync(join(folder, name), 'latin1')
+    return dynamicImport.test(source) || requireResolve.test(source)
+  })
 
   // These two belong to commands that do not use the cache.
   expect(filesThatUseThem).toEqual([expect.stringMatching(/^cluster-dev-/), expect.stringMatching(/^protocol-file-/)])
@@ -84,6 +90,7 @@ test('a cache that other users could have written is not run', async () => {
   chmodSync(file, 0o666)
   expect(await start()).toMatchObject({ ...saved, reason: expect.stringContaining('other users') })
 
+  // In a directory that others can write, the cache is not replaced either.
   chmodSync(dirname(file), 0o777)
   expect(await start()).toMatchObject(unsaved)
 })
@@ -101,6 +108,7 @@ test('saving removes old cache files, and no others', async () => {
 
   await start()
 
+  // Only code-2 is gone. code-1 is the file that was just saved.
   expect(readdirSync(folder)).toEqual(['code-1', 'code-3', 'main.cjs', 'part.cjs'])
 })
 

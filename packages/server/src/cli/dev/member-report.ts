@@ -52,6 +52,24 @@ export async function reportOf(address: Address, tls: ClientTlsFiles): Promise<M
   }
 }
 
+/**
+ * Whether the member follows `leader`, or is known to serve clients although it names no leader. A member without a
+ * report does neither.
+ */
+export function servesClients(report: MemberReport | undefined, leader: bigint): boolean {
+  return report !== undefined && (report.leader === leader || report.serves)
+}
+
+/** The leader named by the member with the highest term. Undefined if none names a leader. */
+export function leaderOf(reports: readonly (MemberReport | undefined)[]): bigint | undefined {
+  let best: MemberReport | undefined
+  for (const report of reports) {
+    if (report === undefined || report.leader === 0n) continue
+    if (best === undefined || report.term > best.term) best = report
+  }
+  return best?.leader
+}
+
 async function fetchMetrics({ url }: Address, tls: ClientTlsFiles): Promise<string> {
   const { get } = tls === undefined ? await import('node:http') : await import('node:https')
   const files = tls && { ca: readFileSync(tls.cacert), cert: readFileSync(tls.cert), key: readFileSync(tls.key) }

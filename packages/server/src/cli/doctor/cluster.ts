@@ -14,18 +14,15 @@ import {
   isHeardByPeers,
   isUntrusted,
   isWaitingForQuorum,
-  lostQuorumAdvice,
-  quorumOf,
-  reportedHealth,
-  stalledRepairAdvice,
   titleOfMember,
-  waitingAdvice,
   withMemberNames,
 } from '../cluster/member-status.ts'
+import { lostQuorumAdvice, quorumOf, stalledRepairAdvice, waitingAdvice } from '../cluster/quorum-state.ts'
+import { reportedHealth } from '../cluster/reported-health.ts'
 import type { MemberStatus } from '../cluster/member-status.ts'
 import { Rejected } from '@synod/client/internal/cluster'
 import { hexadecimal, hasSameMembers } from '../../base/identity.ts'
-import { askKnownMembers } from '../cluster/member-commands.ts'
+import { askKnownMembers } from '../cluster/members/membership-requests.ts'
 import { size } from '../../base/size.ts'
 import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'

@@ -1,7 +1,8 @@
 import { readdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { CachedBundle } from '../code-cache/cached-bundle.ts'
-import { isExecutable, retainThreadProgram } from '../../base/package-files.ts'
+import { isExecutable } from '../../base/package-files.ts'
+import { retainThreadProgram } from '../../base/thread-programs.ts'
 import { builtSite } from '../../http/site.ts'
 import { passwordProgram } from '../../users/passwords.ts'
 

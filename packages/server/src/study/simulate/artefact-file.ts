@@ -1,7 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { ArtefactUnreadable, readArtefact, writeArtefact, type Artefact } from 'synod/internal/simulator'
 import { messageOf, UsageError } from '../../base/exit.ts'
-import { NotText, readText } from '../../base/input.ts'
+import { readText } from '../../base/input.ts'
+import { NotText } from '../../base/text-decoding.ts'
 import { checkWritable } from '../../terminal/check-writable.ts'
 import { withTape, type Tape } from '../play/tape-format.ts'
 

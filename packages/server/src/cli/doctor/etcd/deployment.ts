@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
-import { readBytes, decodeText } from '../../../base/input.ts'
+import { readBytes } from '../../../base/input.ts'
+import { decodeText } from '../../../base/text-decoding.ts'
 import type { Finding } from '../finding.ts'
 
 /** How etcd is started, as `synod doctor --etcd` reads it from a systemd unit, a Pod manifest or another file. */

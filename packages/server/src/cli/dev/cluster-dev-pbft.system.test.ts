@@ -1,0 +1,85 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { rmSync, writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { freePorts } from '../../../test/fixtures/ports.ts'
+import { runHere, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { memberPids, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
+
+// Goal: a development cluster works with PBFT, and with the commands that exist for it. Each of its four members takes
+// two ports.
+//
+// `startCluster` starts `synod cluster dev`, and waits until the cluster serves. `said` waits until its output matches,
+// and `runHere` runs a `synod` command in this process.
+
+/** The flags for journal segments of only 8 MiB. */
+const smallSegments = ['--journal-segment-bytes', '8388608']
+
+test('with PBFT a second start finds its primary, names the engine, and refuses the directory of an equivocator', async () => {
+  using folder = temporaryFolder()
+  const path = `${folder.path}/dev`
+  const port = await freePorts(8)
+  const commonFlags = ['--nodes', '4', ...smallSegments]
+  const refusal = async (...flags: string[]): Promise<string> =>
+    (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...commonFlags, ...flags]))
+      .stderr
+  const startAndStop = async (...flags: string[]): Promise<Running> => {
+    const cluster = await startCluster(path, port, [...commonFlags, '--engine', 'pbft', ...flags])
+    cluster.signal('SIGINT')
+    expect(await cluster.ended()).toMatchObject({ code: 0 })
+    return cluster
+  }
+
+  const honest = await startAndStop()
+  expect(honest.stdout).toMatch(/pid \d+ +primary\n/)
+  // Without `--engine`, the command would use the default engine on a directory of PBFT.
+  expect(await refusal()).toContain('with --engine pbft')
+
+  // To equivocate is to sign contradictory messages. A directory in which a member has run that attack is refused.
+  await startAndStop('--adversary', 'm2=equivocate')
+
+  expect(await refusal('--engine', 'pbft')).toContain('m2 has equivocated')
+})
+
+test('with PBFT, the exported endpoints serve --agree and status, and the audit finds the keys', async () => {
+  using folder = temporaryFolder()
+  const path = `${folder.path}/dev`
+  const flags = ['--nodes', '4', '--engine', 'pbft', ...smallSegments]
+  const cluster = await startCluster(path, await freePorts(8), flags)
+  const [, endpoints = ''] = await cluster.said(/export SYNOD_ENDPOINTS=(.+)\n/)
+  const ask = async (...args: string[]): ReturnType<typeof runHere> => runHere([...args, '--endpoints', endpoints])
+
+  // With `--agree`, the client believes only a result on which several members agree.
+  expect((await ask('put', 'k', 'v', '--agree')).code).toBe(0)
+  // The lease 1234 does not exist, so all members reject this write.
+  expect((await ask('put', 'k', 'w', '--agree', '--lease', '1234')).code).toBe(1)
+  const [lease = ''] = /[\da-f]{8,}/.exec((await ask('lease', 'grant', '600')).stdout) ?? []
+  expect((await ask('lease', 'keep-alive', '--once', lease)).stdout).toContain('600')
+  // The window is the range of sequence numbers that PBFT currently accepts. Its default size is 256.
+  expect((await ask('status')).stdout).toMatch(/view \d+, primary m\d, window 1 to 256\n/)
+
+  // When a member is killed, status lists it as missing.
+  const [first = 0, ...others] = memberPids(cluster)
+  process.kill(first, 'SIGKILL')
+  // This works even if only one of the other members is asked.
+  const last = endpoints.split(',').at(-1) ?? ''
+  while (!(await runHere(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n')) await sleep(100)
+  expect(JSON.parse((await runHere(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
+    endpoints: [{ window: { first: 1, last: 256 } }],
+    missing: ['m1'],
+  })
+  for (const pid of others) process.kill(pid, 'SIGKILL')
+  await cluster.ended()
+
+  // The audit searches journals for contradictory signed messages. It finds the public keys beside the directories.
+  expect(await runHere(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
+
+  // It exits with code 2 if the keys or the path are wrong. Code 1 would tell a script that a member is Byzantine.
+  const foreign = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
+  writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
+  const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
+  expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('no signature in these journals matches'))
+  expect(await runHere(['audit', path])).toMatchObject(refused('is not a member’s data directory'))
+  rmSync(`${path}/certificates`, { recursive: true })
+  expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
+})

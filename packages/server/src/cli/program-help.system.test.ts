@@ -1,0 +1,88 @@
+import { describe, expect, test } from 'vitest'
+import { run, runHere, synod } from '../../test/fixtures/processes.ts'
+
+// Goal: the help is complete and fits a terminal. `runHere` runs a `synod` command in this process. `run` and `synod`
+// start a process for it.
+
+function words(command: string): string[] {
+  return command.split(' ').filter((word) => word !== '')
+}
+
+/** The commands that have subcommands. The empty one is `synod` itself. */
+const groups = [
+  '',
+  'auth',
+  'user',
+  'role',
+  'cluster',
+  'kubernetes',
+  'lease',
+  'member',
+  'alarm',
+  'endpoint',
+  'snapshot',
+  'replicate',
+  'certificates',
+  'chain',
+  'chain attack',
+]
+
+/** Every command in the help that has no subcommands. */
+async function allCommands(): Promise<string[]> {
+  const found: string[] = []
+  for (const group of groups) {
+    const { stdout } = await runHere([...words(group), '--help'])
+    // The list of commands is between the options and the examples.
+    const list = stdout.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
+    // In that list, each command's name is indented by two spaces.
+    for (const [, name = ''] of list.matchAll(/^ {2}([a-z][a-z-]*)/gm)) found.push(`${group} ${name}`.trim())
+  }
+  expect(found.length).toBeGreaterThan(40)
+  return found.filter((name) => !groups.includes(name) && !name.endsWith('help'))
+}
+
+describe('help', () => {
+  test('the first page names every command, examples and exit codes', async () => {
+    const { code, stdout } = await run(['--help'])
+
+    expect(code).toBe(0)
+    for (const word of [
+      'start',
+      'cluster',
+      'put',
+      'get',
+      'del',
+      'txn',
+      'member',
+      'move-leader',
+      'status',
+      'simulate',
+      'check',
+      'Examples:',
+      'Exit codes:',
+      'SYNOD_',
+    ]) {
+      expect(stdout).toContain(word)
+    }
+  })
+
+  test('a reader may close the pipe early', async () => {
+    const program = synod(['--help'])
+    program.child.stdout?.destroy()
+
+    expect(await program.ended()).toMatchObject({ code: 0, stderr: '' })
+  })
+
+  test('every command has an example, and no page is wider than a terminal', async () => {
+    for (const command of [...groups, ...(await allCommands())]) {
+      const { code, stdout } = await runHere([...words(command), '--help'])
+      expect(code, command).toBe(0)
+      if (!groups.includes(command)) expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
+      expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
+    }
+  })
+
+  test('the page of get names the exit code for a key that does not exist', async () => {
+    expect((await runHere(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
+  })
+})
