@@ -1,143 +1,19 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { anyMessage, anyRecord } from '../../../test/fixtures/raft/arbitrary-messages.ts'
 import {
   Malformed,
   Reader,
   readMembership,
   simpleMembership,
-  Writer,
   writeMembership,
+  Writer,
   type Membership,
 } from '../../core/index.ts'
 import { raftCodec } from './codec.ts'
-import type { Durable, Message } from './messages.ts'
 
-// Goal: Raft's codec reads back what it wrote, and rejects anything else as `Malformed`. Method: fast-check generates
-// messages and records from the arbitraries below.
-
-const number = fc.oneof(fc.nat(), fc.maxSafeNat())
-const node = fc.string({ maxLength: 12 })
-const flag = fc.boolean()
-/**
- * Gives a few members random roles, and builds a valid membership from them. During a joint membership, `outgoing` is a
- * voter only in the old set, `both` is one in both sets, and `staged` is an old voter that will become a learner.
- * `joining` is a learner that will become a voter.
- */
-const membership = fc
-  .record({
-    roles: fc.dictionary(
-      fc.stringMatching(/^[a-z]{1,5}$/),
-      fc.constantFrom('voter', 'outgoing', 'both', 'learner', 'joining', 'staged'),
-      { maxKeys: 6, noNullPrototype: true },
-    ),
-    contact: fc.string({ maxLength: 20 }),
-    auto: flag,
-  })
-  .map(({ roles, contact, auto }) => {
-    const withRoles = (...wanted: string[]): string[] =>
-      Object.keys(roles)
-        .filter((id) => wanted.includes(roles[id] ?? ''))
-        .toSorted()
-    const outgoing = withRoles('outgoing', 'both', 'staged')
-    return {
-      voters: withRoles('voter', 'both'),
-      outgoing,
-      learners: withRoles('learner', 'joining'),
-      learnersNext: withRoles('staged'),
-      autoLeave: auto && outgoing.length > 0,
-      joining: withRoles('joining'),
-      contacts: Object.fromEntries(withRoles('voter', 'joining', 'outgoing').map((id) => [id, contact])),
-    }
-  })
-const command = fc.record({
-  origin: node,
-  sequence: number,
-  checksum: fc.nat(),
-  bytes: fc.uint8Array({ maxLength: 40 }),
-})
-const entry = fc.oneof(
-  fc.record({ term: number }),
-  fc.record({ term: number, command }),
-  fc.record({ term: number, membership }),
-)
-const entries = fc.array(entry, { maxLength: 5 })
-const snapshot = fc.record({ index: number, term: number, membership })
-const optional = <T>(of: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(of, { nil: undefined })
-const type = <const T extends string>(name: T): fc.Arbitrary<T> => fc.constant(name)
-
-const rejection = fc.record({ prevLogIndex: number, conflictTerm: optional(number), conflictIndex: number })
-
-const message: fc.Arbitrary<Message> = fc.oneof(
-  fc.record({
-    type: type('requestVote'),
-    term: number,
-    lastLogIndex: number,
-    lastLogTerm: number,
-    preVote: flag,
-    transfer: flag,
-  }),
-  fc.record({ type: type('vote'), term: number, granted: flag, preVote: flag }),
-  fc.record({
-    type: type('appendEntries'),
-    term: number,
-    prevLogIndex: number,
-    prevLogTerm: number,
-    entries,
-    leaderCommit: number,
-    round: number,
-  }),
-  fc.record({
-    type: type('appended'),
-    term: number,
-    matchIndex: number,
-    rejection: optional(rejection),
-    round: number,
-  }),
-  fc.record({ type: type('timeoutNow'), term: number }),
-  fc.record({ type: type('installSnapshot'), term: number, snapshot, round: number }),
-  fc.record({ type: type('askTerm') }),
-  fc.record({
-    type: type('tellTerm'),
-    term: number,
-    lastIndex: number,
-    memberships: fc.array(fc.record({ index: number, members: fc.array(node, { maxLength: 3 }) })),
-  }),
-)
-
-// The records that Raft stores on disk, and their parts.
-const hardState = { currentTerm: number, votedFor: optional(node) }
-const position = fc.record({ index: number, term: number })
-const repair = fc.record({
-  through: number,
-  bounded: flag,
-  hardState: flag,
-  term: optional(number),
-  noted: flag,
-  awaiting: fc.array(node, { maxLength: 3 }),
-  told: fc.array(node, { maxLength: 3 }),
-  committed: number,
-  known: fc.array(fc.record({ index: number, members: fc.array(node, { maxLength: 3 }) }), { maxLength: 3 }),
-})
-const placed = fc.array(fc.record({ index: number, membership }), { minLength: 1, maxLength: 3 })
-const intactRecord: fc.Arbitrary<Durable> = fc.oneof(
-  fc.record({ type: type('hardState'), ...hardState }),
-  fc.record({ type: type('entries'), ...hardState, prevIndex: number, prevTerm: number, entries }),
-  fc.record({ type: type('snapshot'), ...hardState, snapshot, through: position }),
-  fc.record({
-    type: type('checkpoint'),
-    ...hardState,
-    last: position,
-    snapshot: optional(snapshot),
-    memberships: placed,
-    repair: optional(repair),
-  }),
-  fc.record({ type: type('repairing'), ...hardState, repair }),
-  fc.record({ type: type('hardState'), ...hardState, committed: position }),
-  fc.record({ type: type('repaired'), ...hardState, last: position, snapshot: optional(snapshot) }),
-)
-
-const writtenDuringRepair = (written: Durable): Durable => ({ ...written, repairing: true })
-const record = fc.oneof(intactRecord, intactRecord.map(writtenDuringRepair))
+// Raft's codec reads back what it wrote, and rejects anything else as `Malformed`. fast-check generates the messages
+// and records. An encoding has two parts: `payload` has the bytes of commands, and `control` everything else.
 
 /** The encoder has two outputs: `payload` has the bytes of commands, and `control` everything else. */
 function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: Uint8Array } {
@@ -156,7 +32,7 @@ function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: 
 describe('decoding returns what was encoded', () => {
   test('messages', () => {
     fc.assert(
-      fc.property(message, (sent) => {
+      fc.property(anyMessage, (sent) => {
         const { control, payload } = bytesOf((out) => raftCodec.message(sent, out))
         const input = new Reader(control, payload)
 
@@ -168,7 +44,7 @@ describe('decoding returns what was encoded', () => {
 
   test('records', () => {
     fc.assert(
-      fc.property(record, (written) => {
+      fc.property(anyRecord, (written) => {
         const { control, payload } = bytesOf((out) => raftCodec.record(written, out))
         const input = new Reader(control, payload)
 
@@ -189,22 +65,28 @@ describe('a membership that was read before', () => {
   const bytes = encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'here' }))
 
   test('is returned as the same object, and the input continues after it', () => {
-    const input = new Reader(Uint8Array.of(...bytes, ...bytes, 7))
+    const nextByte = 7
+    const input = new Reader(Uint8Array.of(...bytes, ...bytes, nextByte))
 
     const first = readMembership(input)
-    expect(readMembership(input)).toBe(first)
-    expect(input.u8()).toBe(7)
+    const second = readMembership(input)
+
+    expect(second).toBe(first)
+    expect(input.u8()).toBe(nextByte)
   })
 
-  test('is not confused with one that has the same prefix, or with a truncated one', () => {
+  test('is not confused with one that has the same prefix', () => {
     readMembership(new Reader(bytes))
+    const similar = encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'hers' }))
 
-    expect(
-      readMembership(new Reader(encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'hers' })))),
-    ).toMatchObject({
-      contacts: { a: 'hers' },
-    })
-    expect(() => readMembership(new Reader(bytes.subarray(0, -1)))).toThrow(Malformed)
+    expect(readMembership(new Reader(similar))).toMatchObject({ contacts: { a: 'hers' } })
+  })
+
+  test('is not confused with a truncated one', () => {
+    readMembership(new Reader(bytes))
+    const truncated = bytes.subarray(0, -1)
+
+    expect(() => readMembership(new Reader(truncated))).toThrow(Malformed)
   })
 })
 
@@ -226,16 +108,14 @@ describe('invalid bytes throw Malformed, and no other error', () => {
 
   test('every truncated message and record', () => {
     fc.assert(
-      fc.property(message, record, fc.nat(), (sent, written, cut) => {
+      fc.property(anyMessage, anyRecord, fc.nat(), (sent, written, cut) => {
+        const truncated = (bytes: Uint8Array): Reader => new Reader(bytes.subarray(0, cut % bytes.length))
+
         const messageBytes = bytesOf((out) => raftCodec.message(sent, out)).control
-        expect(() => raftCodec.readMessage(new Reader(messageBytes.subarray(0, cut % messageBytes.length)))).toThrow(
-          Malformed,
-        )
+        expect(() => raftCodec.readMessage(truncated(messageBytes))).toThrow(Malformed)
 
         const recordBytes = bytesOf((out) => raftCodec.record(written, out)).control
-        expect(() => raftCodec.readRecord(new Reader(recordBytes.subarray(0, cut % recordBytes.length)))).toThrow(
-          Malformed,
-        )
+        expect(() => raftCodec.readRecord(truncated(recordBytes))).toThrow(Malformed)
       }),
     )
   })
@@ -261,7 +141,7 @@ describe('invalid bytes throw Malformed, and no other error', () => {
 
 test('only appends with entries are bulk messages, and only snapshot offers have an attachment', () => {
   fc.assert(
-    fc.property(message, (sent) => {
+    fc.property(anyMessage, (sent) => {
       const hasEntries = sent.type === 'appendEntries' && sent.entries.length > 0
       expect(raftCodec.urgency(sent)).toBe(hasEntries ? 'bulk' : 'urgent')
       expect(raftCodec.attachment(sent)).toEqual(sent.type === 'installSnapshot' ? sent.snapshot : undefined)

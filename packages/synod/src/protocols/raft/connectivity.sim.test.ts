@@ -32,7 +32,10 @@ const settings = [
 ]
 const seeds = [1, 2]
 
-function clusterWith(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: number): FaultyRaft {
+const bothOn = { preVote: true, checkQuorum: true }
+
+/** A simulated cluster with this network fault. Its election timeout is 1000 ms. */
+function clusterWith(fault: LinkFault, { preVote, checkQuorum }: typeof bothOn, seed: number): FaultyRaft {
   const parts = {
     name: 'Raft',
     create: (env: RaftEnvironment) => new Raft(env, { ...defaultRaftOptions, preVote, checkQuorum }),
@@ -46,8 +49,8 @@ describe("the README's table has the measured outcome for each setting", () => {
   const readme = readFileSync(new URL('README.md', import.meta.url), 'utf8')
 
   test.each([...linkFaults, constrainedAndBehind].map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
-    const measured = settings.map(({ preVote, checkQuorum }) => {
-      const met = new Set(seeds.map((seed) => clusterWith(fault, preVote, checkQuorum, seed).outcome().outcome))
+    const measured = settings.map((setting) => {
+      const met = new Set(seeds.map((seed) => clusterWith(fault, setting, seed).outcome().outcome))
       // `outcomes` is ordered from best to worst.
       return outcomes.findLast((outcome) => met.has(outcome))
     })
@@ -56,13 +59,12 @@ describe("the README's table has the measured outcome for each setting", () => {
   })
 })
 
-// Here and below, `clusterWith(fault, true, true, seed)` turns both options on. The election timeout is 1000 ms.
 describe('with Pre-Vote and CheckQuorum, if some member reaches a quorum and has every committed entry', () => {
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))(
     '%s: a stable leader within ten election timeouts',
     (_, fault) => {
       for (const seed of [11, 12, 13]) {
-        const { outcome, settledAfter } = clusterWith(fault, true, true, seed).outcome()
+        const { outcome, settledAfter } = clusterWith(fault, bothOn, seed).outcome()
         expect(['undisturbed', 'settles']).toContain(outcome)
         expect(settledAfter).toBeLessThanOrEqual(10_000)
       }
@@ -75,8 +77,11 @@ describe('with Pre-Vote and CheckQuorum, if some member reaches a quorum and has
 // It stays safe, and one more link among b, c and d ends the situation.
 describe('the constrained scenario, where the only member that reaches a quorum has an older log', () => {
   test('no member leads, and nothing is decided', () => {
-    const { world, drive } = constrained()
-    drive(60_000)
+    const cluster = clusterWith(constrainedAndBehind, bothOn, 1)
+    const { world } = cluster
+
+    // `drive` runs the cluster under load for this many milliseconds.
+    cluster.drive(60_000)
 
     expect(world.leader()).toBeUndefined()
     const { decided: known } = world.engine('b').status
@@ -84,30 +89,26 @@ describe('the constrained scenario, where the only member that reaches a quorum 
   })
 
   test.each([
-    ['bc', true],
-    ['bd', true],
-    ['cd', true],
+    { from: 'b', to: 'c', resumes: true },
+    { from: 'b', to: 'd', resumes: true },
+    { from: 'c', to: 'd', resumes: true },
     // e has entries that no other member has, and reaches no quorum by this link either.
-    ['be', false],
-    ['ae', false],
-  ])('the link %s works again: progress resumes within ten election timeouts is %s', (link, resumes) => {
-    const { world, drive, decided } = constrained()
-    drive(20_000)
+    { from: 'b', to: 'e', resumes: false },
+    { from: 'a', to: 'e', resumes: false },
+  ])(
+    '$from and $to are linked again: progress resumes within ten election timeouts is $resumes',
+    ({ from, to, resumes }) => {
+      const cluster = clusterWith(constrainedAndBehind, bothOn, 1)
+      cluster.drive(20_000)
 
-    const from = link.charAt(0)
-    const to = link.charAt(1)
-    world.cut.delete(`${from}>${to}`)
-    world.cut.delete(`${to}>${from}`)
+      cluster.world.cut.delete(`${from}>${to}`)
+      cluster.world.cut.delete(`${to}>${from}`)
+      cluster.drive(10_000)
 
-    drive(10_000)
-    const before = decided()
-    drive(10_000)
-    expect(decided() > before + 10).toBe(resumes)
-  })
-
-  /** `drive` runs the cluster under load for that many milliseconds, and `decided` says how much it has decided. */
-  function constrained(): { world: FaultyRaft['world']; drive: (time: number) => void; decided: () => number } {
-    const cluster = clusterWith(constrainedAndBehind, true, true, 1)
-    return { world: cluster.world, drive: (time) => cluster.drive(time), decided: () => cluster.decided }
-  }
+      const decidedBefore = cluster.decided
+      cluster.drive(10_000)
+      const isDecidingSteadily = cluster.decided > decidedBefore + 10
+      expect(isDecidingSteadily).toBe(resumes)
+    },
+  )
 })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { makeLastRecordUnreadable } from '../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../test/fixtures/raft/world.ts'
 
 // Goal: a member that may have forgotten a later term does not follow the leader of an earlier one. Method: b loses its
@@ -9,8 +10,7 @@ test('a member that has lost its latest term does not follow a leader', () => {
 
   // b's last record, which has the leader's first entry, becomes unreadable.
   world.crash('b')
-  const { journal, unreadable } = world.member('b')
-  unreadable.add(journal.length - 1)
+  makeLastRecordUnreadable(world, 'b')
 
   // Cut all links before b restarts, so that no peer can tell it the latest term.
   world.partition()

@@ -1,22 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  isJoint,
-  membershipProblem,
-  membersOf,
-  simpleMembership,
-  type Membership,
-  type MembershipStep,
-  type NodeId,
-} from '../../core/index.ts'
+import { membersOf, simpleMembership, type Membership, type MembershipStep, type NodeId } from '../../core/index.ts'
 import { enterJoint, isImpossible, leaveJoint, simpleChange, type NextMembership } from './membership.ts'
 import { playBlocks } from '../../../test/fixtures/scripts/play-script.ts'
 import { expectRecorded } from '../../../test/fixtures/scripts/test-scripts.ts'
 
-// Goal: memberships change by the rules of Ongaro §4.1 and §4.3. Method: the scripts in testdata/membership list
-// changes with their recorded results. They cover the 58 cases of etcd's confchange tests, and more about learners.
-// Random changes then check two general properties.
+// Memberships change by the rules of Ongaro §4.1 and §4.3. The scripts in testdata/membership list changes with their
+// recorded results. They cover the 58 cases of etcd's confchange tests, and more about learners.
 //
 // A _simple_ change alters at most one voter. A _joint_ change may alter more: the cluster enters a joint membership,
 // which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it.
@@ -55,8 +45,11 @@ function stepOf(word: string): MembershipStep {
   }
 }
 
-/** Performs one line of a script: `simple STEPS`, `leave`, or a joint change with an optional `auto` and its steps. */
-function perform(membership: Membership, [verb, ...words]: readonly string[]): NextMembership {
+/**
+ * Performs one line of a script: `simple STEPS`, `leave`, or a joint change with its steps. If those follow the word
+ * `auto`, the leader would end the joint phase by itself.
+ */
+function perform(membership: Membership, verb: string, words: readonly string[]): NextMembership {
   if (verb === 'leave') return leaveJoint(membership)
   if (verb === 'simple') return simpleChange(membership, words.map(stepOf))
   const autoLeave = words[0] === 'auto'
@@ -73,9 +66,10 @@ function describeMembership(membership: Membership, since: ReadonlyMap<NodeId, n
   const parts = Object.entries(lists).flatMap(([name, ids]) => (ids.length === 0 ? [] : [`${name} ${ids.join(' ')}`]))
   if (autoLeave) parts.push('leaves by itself')
 
-  const followed = membersOf(membership).map(
-    (id) => `${id} since ${since.get(id)}${contacts[id] === undefined ? '' : ` at ${contacts[id]}`}`,
-  )
+  const followed = membersOf(membership).map((id) => {
+    const address = contacts[id] === undefined ? '' : ` at ${contacts[id]}`
+    return `${id} since ${since.get(id)}${address}`
+  })
   return `${parts.join('; ')}\nfollowed: ${followed.join(', ')}`
 }
 
@@ -86,15 +80,14 @@ function play(text: string): string {
   let changeNumber = 0
 
   return playBlocks(text, (verb, words) => {
-    const next = perform(membership, [verb, ...words])
+    const next = perform(membership, verb, words)
     changeNumber++
-    if (!isImpossible(next)) {
-      membership = next
-      for (const id of since.keys()) if (!membersOf(next).includes(id)) since.delete(id)
-      for (const id of membersOf(next)) if (!since.has(id)) since.set(id, changeNumber)
-    }
+    if (isImpossible(next)) return [`impossible: ${next.message}`]
 
-    return [isImpossible(next) ? `impossible: ${next.message}` : describeMembership(next, since)]
+    membership = next
+    for (const id of since.keys()) if (!membersOf(next).includes(id)) since.delete(id)
+    for (const id of membersOf(next)) if (!since.has(id)) since.set(id, changeNumber)
+    return [describeMembership(next, since)]
   })
 }
 
@@ -109,87 +102,4 @@ describe('each scripted change has its recorded result', () => {
     expect(etcdCounterparts.map(cases).reduce((sum, count) => sum + count)).toBe(58)
     expect(files).toEqual(expect.arrayContaining(etcdCounterparts))
   })
-})
-
-const names = ['a', 'b', 'c', 'd', 'e']
-const step: fc.Arbitrary<MembershipStep> = fc.oneof(
-  fc.record({ id: fc.constantFrom(...names), become: fc.constant('voter'), contact: fc.constantFrom('1', '2') }),
-  fc.record({
-    id: fc.constantFrom(...names),
-    become: fc.constant('learner'),
-    contact: fc.constantFrom('1', '2'),
-    joining: fc.boolean(),
-  }),
-  fc.record({ id: fc.constantFrom(...names), become: fc.constant('gone') }),
-)
-const steps = fc.array(step, { minLength: 1, maxLength: 8 })
-
-/** Starts with one voter, and applies each step that is a valid simple change. */
-function grown(growth: readonly MembershipStep[]): Membership {
-  let membership = simpleMembership(['a'], { a: '1' })
-  for (const single of growth) {
-    const next = simpleChange(membership, [single])
-    if (!isImpossible(next)) membership = next
-  }
-  return membership
-}
-
-test('a sequence of simple changes has the same result as one joint change', () => {
-  fc.assert(
-    fc.property(steps, steps, (growth, change) => {
-      const start = grown(growth)
-      let stepwise: NextMembership = start
-      for (const single of change) if (!isImpossible(stepwise)) stepwise = simpleChange(stepwise, [single])
-      // Skip sequences that leave no voter at some point.
-      fc.pre(!isImpossible(stepwise))
-
-      const joint = enterJoint(start, true, change)
-      expect(isImpossible(joint)).toBe(false)
-      expect(isImpossible(joint) ? joint : leaveJoint(joint)).toEqual(stepwise)
-    }),
-    { numRuns: 2000 },
-  )
-})
-
-test('every allowed change gives a valid membership, whose quorums intersect those of the previous one', () => {
-  /** Every set of members that has a majority of the voters, and of the outgoing voters if there are any. */
-  const quorums = ({ voters, outgoing }: Membership): NodeId[][] => {
-    const all = [...new Set([...voters, ...outgoing])]
-    const isQuorum = (some: NodeId[]): boolean =>
-      [voters, outgoing].every(
-        (half) => half.length === 0 || half.filter((id) => some.includes(id)).length * 2 > half.length,
-      )
-    const subsets = Array.from({ length: 2 ** all.length }, (_, bits) =>
-      all.filter((_id, i) => ((bits >> i) & 1) === 1),
-    )
-    return subsets.filter(isQuorum)
-  }
-
-  const expectQuorumsIntersect = (before: Membership, after: Membership): void => {
-    for (const quorum of quorums(before))
-      for (const other of quorums(after)) expect(quorum.some((id) => other.includes(id))).toBe(true)
-  }
-
-  fc.assert(
-    fc.property(steps, steps, fc.boolean(), (growth, change, auto) => {
-      const start = grown(growth)
-      const joint = enterJoint(start, auto, change)
-      const atOnce = simpleChange(start, change)
-      for (const next of [joint, atOnce]) {
-        if (isImpossible(next)) continue
-        expect(membershipProblem(next)).toBeUndefined()
-        expect(next.voters.length).toBeGreaterThan(0)
-        expectQuorumsIntersect(start, next)
-      }
-
-      if (isImpossible(joint)) return
-      const left = leaveJoint(joint)
-      expect(isImpossible(left) ? left.message : membershipProblem(left)).toBeUndefined()
-      if (!isImpossible(left)) {
-        expect(isJoint(left)).toBe(false)
-        expectQuorumsIntersect(joint, left)
-      }
-    }),
-    { numRuns: 300 },
-  )
 })

@@ -9,10 +9,28 @@ import { committedIndex, voteResult, type Electorate, type VoteResult } from '..
 const folder = join(inject('published')['quorum'] ?? '', 'etcd-raft/quorum')
 
 interface Case extends Electorate {
+  /** The directive, as it is in the file. */
   readonly line: string
+  /** The directive's first word: `vote` or `committed`. */
   readonly verb: string
+  /** The vote (`y` or `n`) or the index of each voter that has responded. */
   readonly values: Readonly<Record<string, string>>
   readonly answer: string
+}
+
+/** Returns the items of the directive's argument `name=(1,2)`, or none if there is no such argument. */
+function listIn(directive: string, name: string): string[] {
+  const inside = new RegExp(`${name}=\\(([^)]*)\\)`).exec(directive)?.[1] ?? ''
+  return inside === '' ? [] : inside.split(',').map((word) => word.trim())
+}
+
+/** Returns the last line of the output that follows the `----` at `separatorAt`. An empty line ends the output. */
+function answerAfter(lines: readonly string[], separatorAt: number): string {
+  const emptyLineAt = lines.indexOf('', separatorAt)
+  const end = emptyLineAt < 0 ? lines.length : emptyLineAt
+  const lastLine = lines[end - 1] ?? ''
+  // If there are no voters, etcd prints this remark on the line of the answer.
+  return lastLine.replace('<empty majority quorum>', '').trim()
 }
 
 /**
@@ -26,17 +44,13 @@ function casesOf(file: string): Case[] {
     if (line !== '----') continue
 
     const directive = lines[at - 1] ?? ''
-    const end = lines.findIndex((other, i) => i > at && other === '')
-    const list = (name: string): string[] => {
-      const inside = new RegExp(`${name}=\\(([^)]*)\\)`).exec(directive)?.[1] ?? ''
-      return inside === '' ? [] : inside.split(',').map((word) => word.trim())
-    }
+    const voters = listIn(directive, 'cfg')
+    const outgoing = listIn(directive, 'cfgj')
 
-    const voters = list('cfg')
-    const outgoing = list('cfgj')
+    // The votes or indexes are listed in the order in which the voters first appear.
     const everybody = [...new Set([...voters, ...outgoing])]
     const values: Record<string, string> = {}
-    const listed = list(directive.startsWith('vote') ? 'votes' : 'idx')
+    const listed = listIn(directive, directive.startsWith('vote') ? 'votes' : 'idx')
     for (const [i, voter] of everybody.entries()) {
       const value = listed[i] ?? '_'
       if (value !== '_') values[voter] = value
@@ -48,7 +62,7 @@ function casesOf(file: string): Case[] {
       voters,
       outgoing,
       values,
-      answer: lines[(end < 0 ? lines.length : end) - 1]?.replace('<empty majority quorum>', '').trim() ?? '',
+      answer: answerAfter(lines, at),
     })
   }
   return cases

@@ -20,7 +20,7 @@ describe('votes', () => {
       outgoing: [],
       votes: { a: yes, b: yes },
       result: 'pending',
-      why: 'half is no majority',
+      why: 'half is not a majority',
     },
     {
       voters: ['a', 'b', 'c', 'd'],
@@ -34,7 +34,7 @@ describe('votes', () => {
       outgoing: [],
       votes: { a: yes, d: yes, e: yes },
       result: 'pending',
-      why: 'd and e are no voters',
+      why: 'd and e are not voters',
     },
     {
       voters: ['a', 'b', 'c'],
@@ -63,7 +63,7 @@ describe('the committed index', () => {
     { voters: ['a'], outgoing: [], reached: {}, index: 0 },
     { voters: ['a', 'b', 'c'], outgoing: [], reached: { a: 9, b: 5 }, index: 5 },
     { voters: ['a', 'b', 'c', 'd'], outgoing: [], reached: { a: 9, b: 8, c: 5, d: 1 }, index: 5, why: 'three of four' },
-    { voters: ['a', 'b', 'c'], outgoing: [], reached: { a: 9, d: 9, e: 9 }, index: 0, why: 'd and e are no voters' },
+    { voters: ['a', 'b', 'c'], outgoing: [], reached: { a: 9, d: 9, e: 9 }, index: 0, why: 'd and e are not voters' },
     {
       voters: ['a', 'b', 'c'],
       outgoing: ['c', 'd', 'e'],
@@ -118,6 +118,7 @@ test('the committed index is the highest that a majority of each group has reach
       const { voters, outgoing } = electorate
       const isCommitted = (index: number): boolean =>
         [voters, outgoing].every((group) => isMajority(group.filter((id) => (indexes[id] ?? 0) >= index).length, group))
+      // Without any voters, every index counts as committed.
       let expected = voters.length + outgoing.length === 0 ? Infinity : 0
       while (expected < indexMax && isCommitted(expected + 1)) expected++
 

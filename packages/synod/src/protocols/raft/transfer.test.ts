@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { writeLogToDisk } from '../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../test/fixtures/raft/world.ts'
 
 // Goal: in a leadership transfer, the successor skips the pre-vote, but voters still compare its log with their own.
@@ -6,10 +7,7 @@ import { World } from '../../../test/fixtures/raft/world.ts'
 // Method: a voter with two entries gets the request of a successor that has one.
 test('a successor whose log is behind gets no vote', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
-  const voter = world.member('a')
-  const entries = [{ term: 1 }, { term: 1 }]
-  voter.journal.push({ type: 'entries', currentTerm: 1, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-  voter.synced = voter.journal.length
+  writeLogToDisk(world, 'a', { currentTerm: 1, entryTerms: [1, 1] })
   world.startAll()
 
   const request = {

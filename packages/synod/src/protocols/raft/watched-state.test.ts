@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { present, simpleMembership } from '../../core/index.ts'
 import { append, compactThrough, truncateAfter } from './log.ts'
+import type { RaftContext } from './raft-context.ts'
 import { newProgress } from './replication.ts'
 import { initialState, type RaftState } from './state.ts'
 import { WatchedStateChanges, type WatchedState } from './watched-state.ts'
@@ -16,7 +17,8 @@ function leading(): RaftState {
     memberships: [{ index: 0, membership: simpleMembership(['a', 'b']) }],
   }
   append(state, [{ term: 1 }, { term: 1, membership: simpleMembership(['a', 'b', 'c']) }, { term: 2 }])
-  for (const id of ['a', 'b', 'c']) state.progress[id] = newProgress({ state } as Parameters<typeof newProgress>[0])
+  // `newProgress` reads only the context's state.
+  for (const id of ['a', 'b', 'c']) state.progress[id] = newProgress({ state } as RaftContext)
   return state
 }
 
@@ -56,6 +58,7 @@ const changes: { readonly [Part in keyof WatchedState]: readonly ((state: RaftSt
   progress: [
     (state) => delete state.progress['b'],
     (state) => delete state.progress['c'],
+    // This keeps the number of peers, and changes only an ID.
     (state) => {
       const { c } = state.progress
       delete state.progress['c']

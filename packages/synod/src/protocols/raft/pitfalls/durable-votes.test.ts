@@ -122,7 +122,8 @@ describe('pitfall A3: a vote survives its term', () => {
 describe('pitfall A4: the term is durable before its entries', () => {
   test("no power failure leaves an entry whose term is later than the member's", () => {
     // `keep` is the number of unsynced records that survive.
-    for (let keep = 0; keep < 4; keep++) {
+    const keepAll = 3
+    for (let keep = 0; keep <= keepAll; keep++) {
       const world = new World({ members: ['a', 'b', 'c'], sync: [1000, 1000] })
       world.startAll()
       const entries = [{ term: 5 }]
@@ -135,8 +136,7 @@ describe('pitfall A4: the term is durable before its entries', () => {
 
       const { log, currentTerm } = world.state('a')
       expect(log.every(({ term }) => term <= currentTerm)).toBe(true)
-      // If all records survive, so does the entry.
-      if (keep === 3) expect(log).toEqual(entries)
+      if (keep === keepAll) expect(log).toEqual(entries)
     }
   })
 })

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
+import { writeLogToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
-import { present } from '../../../core/index.ts'
 
+// Mistakes in elections. Pitfalls are listed by number in verify/pitfalls.md.
+//
 // A `World` is a simulated cluster with an election timeout of 1000 ms. `run(ms)` lets time pass, `deliver()` only
-// delivers messages, and `fire(id, timer)` fires one timer. `cut.add('a>b')` drops the messages from a to b.
-// `propose('a', 1)` proposes the command `a1` at member a, and returns whether a accepted it.
+// delivers messages, and `fire(id, timer)` fires one timer. `reach(condition)` delivers until the condition holds.
 
 // Goal: the log with the later last term is more up to date, and length decides only between equal terms (§5.4.1).
 // Method: candidates with different logs ask a voter whose three entries have the terms 1, 1 and 3.
@@ -18,10 +19,7 @@ describe('pitfall B2: the last term decides which log is up to date', () => {
   ])('a candidate whose log ends at index $lastLogIndex in term $lastLogTerm gets the vote: $granted', (row) => {
     for (const preVote of [true, false]) {
       const world = new World({ members: ['a', 'b', 'c'] })
-      const entries = [{ term: 1 }, { term: 1 }, { term: 3 }]
-      const voter = world.member('a')
-      voter.journal.push({ type: 'entries', currentTerm: 4, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-      voter.synced = 2 // The initial checkpoint and this record.
+      writeLogToDisk(world, 'a', { currentTerm: 4, entryTerms: [1, 1, 3] })
       world.startAll()
 
       const { lastLogIndex, lastLogTerm, granted } = row
@@ -64,109 +62,6 @@ describe('pitfall B7: terms do not inflate', () => {
 
       expect(world.leader()).toBeDefined()
     }
-  })
-})
-
-// Goal: a leader that sends but does not receive steps down, and a follower that does not receive does not disturb the
-// others (Cloudflare 2020-11-02). Method: links are cut in one direction for a minute; the cluster must decide
-// commands, with few leaders.
-describe('pitfall B9: one-way links', () => {
-  test('a leader that receives no messages is replaced', () => {
-    const world = new World({ members: ['a', 'b', 'c'] })
-    world.elect('a')
-
-    world.cut.add('b>a').add('c>a')
-    world.run(60_000)
-
-    const leader = present(world.leader(), 'there is a leader')
-    expect(['b', 'c']).toContain(leader)
-    expect(world.propose(leader, 1)).toBe(true)
-
-    world.run(1000)
-    expect(world.member(leader).machine.commands).toEqual([`${leader}1`])
-    expect(world.state('a').role).not.toBe('leader')
-  })
-
-  test('a follower that does not hear its leader does not depose it', () => {
-    const world = new World({ members: ['a', 'b', 'c'] })
-    world.elect('a')
-
-    world.cut.add('a>c')
-    world.run(60_000)
-
-    expect(world.leader()).toBe('a')
-    expect(world.state('a').currentTerm).toBe(1)
-  })
-})
-
-// Goal: with Pre-Vote and CheckQuorum, Raft decides commands under partial connectivity if some up-to-date member
-// reaches a quorum. Method: the three scenarios of the OmniPaxos paper (EuroSys 2023), each for a minute of virtual
-// time.
-describe('pitfall B10: partial connectivity', () => {
-  /** Cuts all links except these. `'ab'` is the link between a and b, in both directions. */
-  function keepOnlyLinks(world: World, links: readonly string[]): void {
-    for (const from of world.members.keys()) {
-      for (const to of world.members.keys()) {
-        const linked = links.includes(`${from}${to}`) || links.includes(`${to}${from}`)
-        if (from !== to && !linked) world.cut.add(`${from}>${to}`)
-      }
-    }
-  }
-
-  function highestApplied(world: World): number {
-    return Math.max(...[...world.members.values()].map(({ machine }) => machine.applied))
-  }
-
-  /** Proposes commands for ten seconds, and returns whether some were decided. */
-  function makesProgress(world: World): boolean {
-    const before = highestApplied(world)
-    for (let i = 1; i <= 50; i++) {
-      const leader = world.leader()
-      if (leader !== undefined) world.propose(leader, i)
-      world.run(200)
-    }
-    // One more entry could be just a new leader's no-op.
-    return highestApplied(world) > before + 1
-  }
-
-  describe('commands are decided when', () => {
-    test('all members, including the leader, reach only one follower', () => {
-      const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
-      world.elect('e')
-
-      keepOnlyLinks(world, ['ae', 'ab', 'ac', 'ad'])
-      world.run(60_000)
-
-      expect(makesProgress(world)).toBe(true)
-      expect(world.state('a').role).toBe('leader')
-    })
-
-    test('three members form a chain, and the leader is at one end', () => {
-      const world = new World({ members: ['a', 'b', 'c'] })
-      world.elect('c')
-
-      keepOnlyLinks(world, ['ab', 'bc'])
-      world.run(60_000)
-
-      expect(makesProgress(world)).toBe(true)
-    })
-  })
-
-  test('if the only member that reaches a quorum has an old log, Raft waits until the network heals', () => {
-    const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
-    world.elect('e')
-    world.partition(['e', 'b', 'c', 'd'], ['a'])
-    world.propose('e', 1)
-    world.deliver()
-
-    world.cut.clear()
-    keepOnlyLinks(world, ['ab', 'ac', 'ad'])
-    world.run(60_000)
-    expect(world.state('a').role).not.toBe('leader')
-
-    world.heal()
-    world.run(10_000)
-    expect(makesProgress(world)).toBe(true)
   })
 })
 

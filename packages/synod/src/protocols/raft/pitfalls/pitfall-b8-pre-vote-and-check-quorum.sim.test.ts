@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { writeLogToDisk, writeToDisk } from '../../../../test/fixtures/raft/prepared-disk.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { RaftOptions } from '../options.ts'
 
@@ -15,26 +16,19 @@ const settings = [
   { preVote: false, checkQuorum: false },
 ]
 
-/**
- * Three stopped members. a and b have two entries and are in term 2, while c has none and is in term 20. Each journal
- * has two records, the initial one and the one that is added here, and `synced = 2` makes both durable.
- */
+/** Three stopped members. a and b have two entries and are in term 2, while c has none and is in term 20. */
 function withTermAhead(seed: number, common: Partial<RaftOptions>, ofC: Partial<RaftOptions>): World {
   const world = new World({ members: ['a', 'b', 'c'], seed, raft: common, delay: [1, 5], sync: [1, 5] })
-  for (const id of ['a', 'b']) {
-    const entries = [{ term: 1 }, { term: 2 }]
-    const member = world.member(id)
-    member.journal.push({ type: 'entries', currentTerm: 2, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-    member.synced = 2
-  }
-
-  world.member('c').journal.push({ type: 'hardState', currentTerm: 20, votedFor: 'c' })
-  world.member('c').synced = 2
+  for (const id of ['a', 'b']) writeLogToDisk(world, id, { currentTerm: 2, entryTerms: [1, 2] })
+  writeToDisk(world, 'c', { type: 'hardState', currentTerm: 20, votedFor: 'c' })
+  // c's options override the common ones.
   world.raftOf.set('c', ofC)
   return world
 }
 
-/** The leader's log has every entry, and all of `members` have them from the leader. */
+/**
+ * Checks that a or b leads and has appended to its log, and that all `members` follow it and have committed that log.
+ */
 function expectFollowed(world: World, members: readonly string[]): void {
   const leader = world.leader()
   expect(leader).toMatch(/[ab]/)

@@ -1,0 +1,96 @@
+import { describe, expect, test } from 'vitest'
+import { leader, node, violation } from '../../../../test/fixtures/raft/hand-made-nodes.ts'
+import { simpleMembership, type Membership } from '../../../core/index.ts'
+import type { RaftState } from '../state.ts'
+import type { RaftNode } from '../watched-state.ts'
+
+// Each invariant about elections detects its violation, and accepts a similar correct history.
+//
+// `violation(name, ...steps)` shows hand-made nodes to an invariant, step by step, and returns its first complaint.
+// `node(id, memory, disk)` builds a node whose voters are a, b and c. `leader` is the state of the leader of term 2.
+
+describe('a violation of the voting rules is detected for', () => {
+  test('election safety', () => {
+    const aLeads = [node('a', leader)]
+
+    expect(violation('election safety', aLeads, [node('b', leader)])).toBe('a and b both lead term 2')
+    expect(violation('election safety', aLeads, [node('b', { ...leader, currentTerm: 3 })])).toBeUndefined()
+  })
+
+  test('one vote a term', () => {
+    const voted = (votedFor: string): RaftNode[] => [node('a', {}, { currentTerm: 1, votedFor })]
+
+    expect(violation('one vote a term', voted('b'), voted('c'))).toBe('a votes for b and c in 1')
+    expect(violation('one vote a term', voted('b'), voted('b'))).toBeUndefined()
+  })
+
+  test('one vote a term, unless a repair replaces a lost vote with one for the winner', () => {
+    const voted = (votedFor: string): RaftNode[] => [node('a', {}, { currentTerm: 2, votedFor })]
+    // The disk of a is damaged: it has lost its vote, and is under repair.
+    const lost = [node('a', {}, { currentTerm: 2, repair: { hardState: true } as RaftState['repair'] })]
+    const cWon = [node('c', leader)]
+
+    expect(violation('one vote a term', voted('b'), cWon, lost, voted('c'), voted('c'))).toBeUndefined()
+    // The second vote is a violation if c has not won yet, if the first vote was not lost, or if it is for a loser.
+    expect(violation('one vote a term', voted('b'), lost, voted('c'), cWon)).toBe('a votes for b and c in 2')
+    expect(violation('one vote a term', voted('b'), cWon, voted('c'))).toBe('a votes for b and c in 2')
+    expect(violation('one vote a term', voted('c'), cWon, lost, voted('b'))).toBe('a votes for c and b in 2')
+  })
+
+  test('one vote a term, unless the vote was lost, and its repair ended in an earlier term', () => {
+    const voted = (votedFor: string, currentTerm = 2): RaftNode[] => [node('a', {}, { currentTerm, votedFor })]
+    // The disk of a is damaged: it has lost term 2 with its vote, and is under repair.
+    const lost = [node('a', {}, { currentTerm: 1, repair: { hardState: false } as RaftState['repair'] })]
+    const intactInTerm1 = voted('d', 1)
+    const bWon = [node('b', leader)]
+
+    expect(violation('one vote a term', voted('b'), lost, intactInTerm1, voted('c'))).toBeUndefined()
+    // The second vote is a violation if the repair ends in term 2, if there was no repair, or if b has won term 2.
+    expect(violation('one vote a term', voted('b'), lost, voted('c'))).toBe('a votes for b and c in 2')
+    expect(violation('one vote a term', voted('b'), intactInTerm1, voted('c'))).toBe('a votes for b and c in 2')
+    expect(violation('one vote a term', voted('b'), bWon, lost, intactInTerm1, voted('c'))).toBe(
+      'a votes for b and c in 2',
+    )
+  })
+})
+
+describe('an unjustified candidate or leader is detected by', () => {
+  test('elected by a quorum', () => {
+    const voted = (...ids: string[]): RaftNode[] => ids.map((id) => node(id, {}, { currentTerm: 2, votedFor: 'a' }))
+    const electedBy = (membership: Membership, ...ids: string[]): string | undefined =>
+      violation('elected by a quorum', voted(...ids), [
+        node('a', { ...leader, memberships: [{ index: 0, membership }] }),
+      ])
+    const abc = simpleMembership(['a', 'b', 'c'])
+
+    expect(electedBy(abc, 'a')).toContain('a leads term 2 with votes from a, which is not a quorum of voters a b c')
+    expect(electedBy({ ...abc, learners: ['d'] }, 'a', 'd')).toContain('learners d')
+    expect(electedBy({ ...abc, outgoing: ['d', 'e'] }, 'a', 'b', 'd')).toContain('outgoing d e')
+    expect(electedBy({ ...abc, outgoing: ['d', 'e'] }, 'a', 'b', 'd', 'e')).toBeUndefined()
+  })
+
+  test('elected by a quorum: a vote counts that became durable in one sync with the vote of the next term', () => {
+    const candidate = node('a', leader, { currentTerm: 2, votedFor: 'a' })
+    // The disk of b shows only its latest vote, in term 3.
+    const voter = node('b', {}, { currentTerm: 3, votedFor: 'c' })
+
+    expect(violation('elected by a quorum', [voter], [candidate])).toContain('a leads term 2 with votes from a,')
+
+    // `durableVotes` also lists the votes that a later one has replaced.
+    const durableVotes = [{ term: 2, vote: 'a' }]
+    expect(violation('elected by a quorum', [{ ...voter, durableVotes }], [candidate])).toBeUndefined()
+  })
+
+  test('only voters campaign', () => {
+    const follower = [node('d', {})]
+    const candidate = [node('d', { role: 'candidate' })]
+
+    expect(violation('only voters campaign', follower, candidate)).toContain('d becomes candidate, but is not a voter')
+    expect(violation('only voters campaign', [node('c', {})], [node('c', { role: 'candidate' })])).toBeUndefined()
+
+    // A leader may continue to lead after it has appended its own removal.
+    const led = [node('a', leader)]
+    const gone = [node('a', { ...leader, memberships: [{ index: 2, membership: simpleMembership(['b', 'c']) }] })]
+    expect(violation('only voters campaign', led, gone)).toBeUndefined()
+  })
+})

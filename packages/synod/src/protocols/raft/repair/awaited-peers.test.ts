@@ -1,0 +1,54 @@
+import { describe, expect, test } from 'vitest'
+import { mayAcknowledge, report, withDamagedB } from '../../../../test/fixtures/raft/peer-reports.ts'
+import type { TellTerm } from '../messages.ts'
+
+// A member that may have forgotten a vote waits for a report from every peer that could still use that vote.
+//
+// b has lost the end of its journal, and asks for reports with `askTerm`. The tests play its peers. A report lists the
+// newest membership that the peer knows to be committed, and any later ones. In b's `repair` state, `awaiting` lists
+// the missing reports, and `hardState` stays false while b waits.
+
+/** A report that lists these memberships: the newest one that the peer knows to be committed, and any later ones. */
+function reportListing(...memberships: TellTerm['memberships']): TellTerm {
+  return report('', { memberships })
+}
+
+test('the member also waits for a member of which it learns from a report', () => {
+  const world = withDamagedB('abc')
+  const withD = { index: 2, members: ['a', 'b', 'c', 'd'] }
+
+  world.raft('b').receive(reportListing(withD), 'a')
+  world.raft('b').receive(report('abc'), 'c')
+
+  expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
+})
+
+describe('a removed peer of a member under repair', () => {
+  // The memberships before and after the removal of d, each with the index of its entry.
+  const before = { index: 1, members: ['a', 'b', 'c', 'd'] }
+  const after = { index: 2, members: ['a', 'b', 'c'] }
+
+  test('is awaited until every peer knows that its removal is committed', () => {
+    const world = withDamagedB('abcd')
+
+    world.raft('b').receive(reportListing(after), 'a')
+    world.raft('b').receive(reportListing(before, after), 'c')
+    expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
+
+    world.raft('b').receive(reportListing(after), 'c')
+    expect(mayAcknowledge(world)).toBe(true)
+  })
+
+  test('is asked about again, because a peer that has responded may since have learned of its removal', () => {
+    const world = withDamagedB('abcd')
+    for (const peer of ['a', 'c']) world.raft('b').receive(reportListing(before, after), peer)
+    world.deliver()
+    const earlier = world.sent('askTerm').length
+
+    world.raft('b').timeout('repair')
+    world.deliver()
+
+    const questions = world.sent('askTerm').slice(earlier)
+    expect(new Set(questions.map(({ to }) => to))).toEqual(new Set(['a', 'c', 'd']))
+  })
+})
