@@ -6,7 +6,10 @@ import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
 // Goal: a file that is short, missing or old is never used as if it were complete. Method: real members and files.
-// `member.stop(ms)` stops a member gracefully within that time, and `runHere` runs a `synod` command.
+// `checkContents` is the check that `synod doctor` makes on a data directory, and `runHere` runs a `synod` command.
+
+/** How long a member may take to stop gracefully. */
+const graceMs = 20_000
 
 /** Starts real members. `copy` is an unused path, to which a test can copy a data directory. */
 async function startCluster(members: number): Promise<{ cluster: RealCluster; copy: string }> {
@@ -41,11 +44,11 @@ test('doctor, the offline backup and a single member all report a short or missi
       .toSorted()
       .map((name) => join(directory, name))
 
-  // Leave a snapshot and several journal segments, and keep an intact copy.
+  // 26 values of 50 kB exceed both the 20 entries after which a snapshot is taken, and one journal segment of 1 MiB.
   for (let i = 0; i < 26; i++) await put(cluster, 'x'.repeat(50_000))
   await expect.poll(() => files(/^snapshot-\d/)).toHaveLength(1)
   await put(cluster, 'the last value')
-  await member.stop(20_000)
+  await member.stop(graceMs)
   cpSync(directory, copy, { recursive: true })
 
   const [snapshot = ''] = files(/^snapshot-\d/)
@@ -57,19 +60,19 @@ test('doctor, the offline backup and a single member all report a short or missi
     (await checkContents(inspectDirectory(directory), 'raft')).filter(({ status }) => status !== 'ok')
   expect(await findings()).toEqual([])
 
-  const damages = [
-    () => truncateSync(newest, lastValueOffset),
-    () => rmSync(newest),
-    () => [newest, spare].map((file) => rmSync(file)),
-    () => writeFileSync(newest, readFileSync(newest).fill(0, lastValueOffset)),
-    () => truncateSync(snapshot, statSync(snapshot).size >> 1),
-    () => rmSync(snapshot),
-  ]
-  for (const damage of damages) {
+  const damages = {
+    'the last write is cut off': () => truncateSync(newest, lastValueOffset),
+    'the newest segment is missing': () => rmSync(newest),
+    'the newest segment and the spare are missing': () => [newest, spare].map((file) => rmSync(file)),
+    'the last write is zeroed': () => writeFileSync(newest, readFileSync(newest).fill(0, lastValueOffset)),
+    'half of the snapshot is cut off': () => truncateSync(snapshot, Math.floor(statSync(snapshot).size / 2)),
+    'the snapshot is missing': () => rmSync(snapshot),
+  }
+  for (const [name, damage] of Object.entries(damages)) {
     restoreCopy(copy, directory)
     damage()
 
-    expect(await findings(), String(damage)).toMatchObject([{ status: 'problem' }])
+    expect(await findings(), name).toMatchObject([{ status: 'problem' }])
     expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
     await expect(member.start()).rejects.toThrow(/this is the only member/)
   }
@@ -81,8 +84,9 @@ test('doctor, the offline backup and the member all refuse the journal of anothe
   const member = cluster.member(1)
   const { directory } = member
   await put(cluster, 'own')
+  // The foreign journal is the longer one, so it cannot be refused merely for being short.
   await put(other, 'a longer journal'.repeat(1000))
-  await Promise.all([member.stop(20_000), other.member(1).stop(20_000)])
+  await Promise.all([member.stop(graceMs), other.member(1).stop(graceMs)])
 
   const name = 'journal-0000000001'
   cpSync(join(other.member(1).directory, name), join(directory, name))
@@ -97,12 +101,12 @@ test('a member that is started on an older copy halts, and the next start repair
   const { cluster, copy } = await startCluster(3)
   const member = cluster.member(1)
   await put(cluster, 'old')
-  await member.stop(20_000)
+  await member.stop(graceMs)
   cpSync(member.directory, copy, { recursive: true })
 
   await member.start()
   await put(cluster, 'new')
-  await member.stop(20_000)
+  await member.stop(graceMs)
   restoreCopy(copy, member.directory)
 
   // The member may find out during its start, or just after it.
@@ -111,6 +115,7 @@ test('a member that is started on an older copy halts, and the next start repair
     .poll(() => (start.status === 'rejected' ? String(start.reason) : member.halted?.message))
     .toMatch(/older copy/)
 
+  // After the next start, a write through this member reaches the others again.
   await member.stop()
   await member.start()
   await put(cluster, 'newest')

@@ -1,26 +1,22 @@
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { connect as connectHttp2 } from 'node:http2'
 import { request as httpsRequest } from 'node:https'
-import { connect as connectTcp } from 'node:net'
 import { join } from 'node:path'
-import { setImmediate as nextTick } from 'node:timers/promises'
-import { connect as connectTls, type TLSSocket } from 'node:tls'
-import { ProtoWriter } from 'synod/internal/wire'
-import { overlay, present } from 'synod/internal/core'
+import { overlay } from 'synod/internal/core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { LocalMember } from '../src/etcd/local-member.ts'
 import { gatewayRoutes } from '../src/etcd/rpcs.ts'
-import { JsonReader } from '../src/http/json-text.ts'
-import { writeJson } from '../src/http/json-to-proto.ts'
 import { startServer, type RunningServer } from '../src/member/server.ts'
 import { TestAuthority, writePair } from './fixtures/certificates.ts'
+import { endings, frontEnds, QuittingClient, type Request } from './fixtures/disconnects/quitting-client.ts'
 import { configFor, silent } from './fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from './fixtures/ports.ts'
 import { temporaryFolder } from './fixtures/processes.ts'
 
 // Goal: a client that gives up causes no exception, whenever and however it does so. Method: a member in this process
 // with client certificates, users and the audit log. An uncaught exception fails the run, and a caught one is logged.
+// A `QuittingClient` speaks one of the `frontEnds` (gRPC, HTTP/1.1 or HTTP/2), and gives up in one of the `endings`: it
+// closes the connection, resets it, or first cancels its request.
 
 const folder = temporaryFolder()
 const auditLogFile = join(folder.path, 'audit')
@@ -31,6 +27,7 @@ const errors: unknown[] = []
 let port = 0
 let server: RunningServer
 
+/** Makes an ordinary, complete request as root, and checks that it succeeds. */
 async function post(path: string, body: object): Promise<void> {
   const request = httpsRequest({ ...tls, port, method: 'POST', path: `/v3/${path}`, agent: false })
   const status = await new Promise((resolve, reject) => {
@@ -40,7 +37,9 @@ async function post(path: string, body: object): Promise<void> {
   expect(status).toBe(200)
 }
 
+/** Its value is so large that a client can leave in the middle of a response. */
 const key = btoa('large')
+
 beforeAll(async () => {
   port = await freePorts(2)
   const { cert: certFile, key: keyFile } = writePair(folder.path, 'server', authority.issue())
@@ -56,6 +55,7 @@ beforeAll(async () => {
     trustedCaFile,
     clientCertAuth: true,
     auditLogFile,
+    // Audit every request, and report nearly every one as slow, so that this code sees the abandoned requests too.
     auditLogReads: true,
     slowRequestThreshold: 1,
     bcryptCost: 4,
@@ -66,6 +66,7 @@ beforeAll(async () => {
   )
   await server.ready
 
+  // Turn on authentication, and create the lease and the key that the requests below use.
   await post('auth/user/add', { name: 'root', password: 'secret' })
   await post('auth/user/grant', { user: 'root', role: 'root' })
   await post('auth/enable', {})
@@ -77,16 +78,6 @@ afterAll(async () => {
   await server.stop(0)
   folder[Symbol.dispose]()
 })
-
-const frontEnds = ['gRPC', 'HTTP/1.1', 'HTTP/2'] as const
-/** How far a client gets before it gives up. */
-const stages = ['handshake', 'connected', 'partial request', 'whole request', 'partial response'] as const
-/** How it gives up: by closing the connection, with a TCP reset, or by canceling the request first. */
-const endings = ['close', 'reset', 'cancel'] as const
-type FrontEnd = (typeof frontEnds)[number]
-type Ending = (typeof endings)[number]
-/** A request without a body is a GET. */
-type Request = readonly [path: string, body?: object]
 
 const requests: readonly Request[] = [
   ['/v3/kv/range', { key }],
@@ -103,95 +94,34 @@ const requests: readonly Request[] = [
   ['/readyz'],
 ]
 
-/** A client's own connection fails when it gives up. */
-const ignoreError = (): void => {}
-
-/** One connection to the member, which sends at most one request and then gives up. */
-class QuittingClient {
-  readonly tcp = connectTcp({ port, host: '127.0.0.1', noDelay: true }).on('error', ignoreError)
-  readonly socket: TLSSocket
-  /** Resolves when the response begins to arrive. */
-  responded: Promise<unknown> | undefined
-  private readonly frontEnd: FrontEnd
-  /** HTTP/1.1 cannot cancel a request, so it ends its side of the connection. */
-  private cancel = (): void => void this.socket.end()
-
-  constructor(frontEnd: FrontEnd) {
-    this.frontEnd = frontEnd
-    const ALPNProtocols = [frontEnd === 'HTTP/1.1' ? 'http/1.1' : 'h2']
-    this.socket = connectTls({ ...tls, socket: this.tcp, ALPNProtocols }).on('error', ignoreError)
-  }
-
-  /** Unless `isWhole`, the last byte of the request is withheld. */
-  async send([path, body]: Request, isWhole = true): Promise<void> {
-    const method = body === undefined ? 'GET' : 'POST'
-    const json = body === undefined ? '' : JSON.stringify(body)
-    const host = `127.0.0.1:${port}`
-    const origin = path.startsWith('/console') ? { origin: `https://${host}` } : {}
-
-    if (this.frontEnd === 'HTTP/1.1') {
-      const headers = Object.entries({ host, ...origin, 'content-length': json.length }).map((header) =>
-        header.join(': '),
-      )
-      const text = [`${method} ${path} HTTP/1.1`, ...headers, '', json].join('\r\n')
-      this.responded = new Promise((resolve) => this.socket.once('data', resolve))
-      this.socket.write(isWhole ? text : text.slice(0, -1))
-    } else {
-      const session = connectHttp2(`https://${host}`, { createConnection: () => this.socket }).on('error', ignoreError)
-      await once(session, 'remoteSettings')
-
-      const [headers, bytes] = this.frontEnd === 'gRPC' ? asGrpc(path, json) : [{ ':path': path }, Buffer.from(json)]
-      const aborter = new AbortController()
-      const options = { endStream: false, signal: aborter.signal }
-      const stream = session.request({ ':method': method, ...headers, ...origin }, options).on('error', ignoreError)
-      this.responded = new Promise((resolve) => stream.once('response', resolve))
-      this.cancel = () => aborter.abort()
-      if (isWhole) stream.end(bytes)
-      else stream.write(bytes.subarray(0, -1))
-    }
-  }
-
-  async quit(ending: Ending): Promise<void> {
-    await nextTick()
-    if (ending === 'cancel') this.cancel()
-    await nextTick()
-    if (ending === 'reset') this.tcp.resetAndDestroy()
-    this.socket.destroy()
-  }
-}
-
-/** Translates a request for the JSON gateway into the same request for gRPC. */
-function asGrpc(path: string, json: string): [headers: object, body: Buffer] {
-  const route = present(gatewayRoutes.get(path), 'the path has a method')
-  const out = new ProtoWriter()
-  writeJson(out, route.request, new JsonReader(json))
-  // A gRPC message has a prefix of five bytes: a flag, and its length.
-  const body = Buffer.concat([Buffer.alloc(5), out.finish()])
-
-  body.writeUInt32BE(body.length - 5, 1)
-  return [{ ':path': route.method, 'content-type': 'application/grpc', te: 'trailers' }, body]
+/**
+ * Holds the next write back just before consensus. Resolves when that write has arrived, to a function that lets it
+ * continue.
+ */
+async function holdNextWrite(): Promise<() => void> {
+  const held = Promise.withResolvers<() => void>()
+  const submit = vi.spyOn(LocalMember.prototype, 'submit').mockImplementation(function (
+    this: LocalMember,
+    operation,
+    context,
+  ) {
+    submit.mockRestore()
+    // The write stands for one that is already in consensus, and so is not dropped when its caller leaves.
+    const uncancellable = overlay(context, { caller: { cancelled: false } })
+    held.resolve(() => this.submit(operation, uncancellable))
+  })
+  return held.promise
 }
 
 test.for(frontEnds)('%s: a write whose client leaves during consensus is audited with its user', async (frontEnd) => {
   for (const ending of endings) {
     const name = `${frontEnd} ${ending}`
+    const heldWrite = holdNextWrite()
 
-    // Hold the write back just before consensus, until the test calls `commit`.
-    const held = Promise.withResolvers<() => void>()
-    const submit = vi.spyOn(LocalMember.prototype, 'submit').mockImplementation(function (
-      this: LocalMember,
-      operation,
-      context,
-    ) {
-      submit.mockRestore()
-      // A write that is already in consensus is not dropped from the queue when its caller leaves.
-      held.resolve(() => this.submit(operation, overlay(context, { caller: { cancelled: false } })))
-    })
-
-    const client = new QuittingClient(frontEnd)
+    const client = new QuittingClient(frontEnd, { ...tls, port })
     await once(client.socket, 'secureConnect')
     await client.send(['/v3/kv/put', { key: btoa(name) }])
-    const commit = await held.promise
+    const commit = await heldWrite
     await client.quit(ending)
 
     // The member notices the disconnection before it serves a later connection.
@@ -205,17 +135,30 @@ test.for(frontEnds)('%s: a write whose client leaves during consensus is audited
 })
 
 test.for(frontEnds)('%s: clients may disconnect at every stage', async (frontEnd) => {
+  // The client leaves during the TLS handshake, and just after it.
+  for (const ending of endings) {
+    const client = new QuittingClient(frontEnd, { ...tls, port })
+    await once(client.tcp, 'connect')
+    await client.quit(ending)
+  }
+  for (const ending of endings) {
+    const client = new QuittingClient(frontEnd, { ...tls, port })
+    await once(client.socket, 'secureConnect')
+    await client.quit(ending)
+  }
+
+  // It leaves at each stage of each request. gRPC has only the requests of etcd's API, which `gatewayRoutes` lists.
   const servedRequests = requests.filter(([path]) => frontEnd !== 'gRPC' || gatewayRoutes.has(path))
-  for (const [reached, stage] of stages.entries()) {
-    const sends = reached >= stages.indexOf('partial request')
-    for (const request of sends ? servedRequests : servedRequests.slice(0, 1))
+  for (const stage of ['partial request', 'whole request', 'partial response']) {
+    for (const request of servedRequests) {
       for (const ending of endings) {
-        const client = new QuittingClient(frontEnd)
-        await (stage === 'handshake' ? once(client.tcp, 'connect') : once(client.socket, 'secureConnect'))
-        if (sends) await client.send(request, stage !== 'partial request')
+        const client = new QuittingClient(frontEnd, { ...tls, port })
+        await once(client.socket, 'secureConnect')
+        await client.send(request, { isWhole: stage !== 'partial request' })
         if (stage === 'partial response') await client.responded
         await client.quit(ending)
       }
+    }
   }
 
   await post('kv/put', { key: btoa('after') })

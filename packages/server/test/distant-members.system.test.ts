@@ -19,8 +19,10 @@ test('a seed peer may take longer than the timeout, if each step is within it', 
     await world.process('frozen', async () => void createServer().listen(2380))
 
     await world.process('joining', async () => {
+      // A joining member first asks a seed peer to describe the cluster.
+      const timeoutMs = 1000
       const ask = async (host: string): Promise<unknown> =>
-        askForIntroduction({ host, port: 2380, secure: false }, 1000)
+        askForIntroduction({ host, port: 2380, secure: false }, timeoutMs)
       expect(await ask('m1')).toMatchObject({ protocol: 'raft' })
       await expect(ask('frozen')).rejects.toThrow('no response within 1000 ms')
     })
@@ -32,6 +34,7 @@ test.each(simulatedEngines)('a %s leader that stops waits for its distant succes
   const record = (line: string): void => void lines.push(line)
   const log = { debug: record, info: record, warn: record, error: record }
 
+  // The test starts the three members itself, so that it can read their log and stop the leader.
   await simulateCluster({ ...withoutFaults, members: 0, latency: 150 }, async (world) => {
     const members = memberConfigs(3, engine).map(async (config) =>
       world.process(config.name, async () => {
@@ -39,13 +42,15 @@ test.each(simulatedEngines)('a %s leader that stops waits for its distant succes
         await server.ready
         await sleep(3000)
 
-        // Only the leader stops.
         const election = lines.find((line) => line.startsWith('elected leader'))
-        if (election?.startsWith(`elected leader ${config.name}`) === true) await server.stop(5000)
+        const isLeader = election?.startsWith(`elected leader ${config.name}`) === true
+        const graceMs = 5000
+        if (isLeader) await server.stop(graceMs)
       }),
     )
     await Promise.all(members)
   })
 
+  // A leader that gave up waiting would log that it stops "without a successor".
   expect(lines.filter((line) => /successor|transferred leadership/.test(line))).toEqual(['transferred leadership'])
 })

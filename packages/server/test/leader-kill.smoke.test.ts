@@ -52,7 +52,7 @@ function connectTo(members: readonly Member[]): Client {
 
 async function isLeader({ clientPort }: Member): Promise<boolean> {
   const client = new EtcdClient(clientPort)
-  const status = Object(await client.call('Maintenance/Status', {}))
+  const status = (await client.call('Maintenance/Status', {})) as { leader?: string; header: { memberId: string } }
   client.close()
   return status.leader === status.header.memberId
 }
@@ -78,7 +78,8 @@ test('acknowledged writes survive a kill of the leader, and a kill of all member
   await putUntilAcknowledged(client, 'before', 'the kill')
 
   // Kill the leader, and write through the other two.
-  await servers[await findLeader(members)]?.kill()
+  const leaderPosition = await findLeader(members)
+  await servers[leaderPosition]?.kill()
   await putUntilAcknowledged(client, 'after', 'the kill')
 
   // Kill those too, and restart all three.

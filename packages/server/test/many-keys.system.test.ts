@@ -7,31 +7,37 @@ import type { Json } from './conformance/transcript.ts'
 // Goal: a real member saves incremental snapshots, deletes many keys in steps, and recovers all of it. Both are
 // optional features of the store. If the server failed to pass them on, everything would still work, only slowly.
 
-const base64 = (text: string): string => Buffer.from(text).toString('base64')
+/** The store deletes at most 2,000 keys in one step, so these take two steps. */
+const keysMin = 2100
+const batchSize = 128
+/** In etcd's API, this range stands for all keys. */
+const everything = { key: btoa('\0'), rangeEnd: btoa('\0') }
+
+/** A transaction that writes one batch of keys, numbered from `first`. */
+function putBatch(first: number): Json {
+  const puts = Array.from({ length: batchSize }, (_, i) => ({
+    requestPut: { key: btoa(`key${first + i}`), value: btoa('v'.repeat(50)) },
+  }))
+  return { success: puts }
+}
+
+function hasIncrementalSnapshot(node: RealNode): boolean {
+  return readdirSync(node.config.directory).some((name) => name.startsWith('increment-'))
+}
 
 test('a real member saves incremental snapshots, and recovers everything after a restart', async () => {
   const node = new RealNode({ snapshotCount: 10 })
   await node.start()
   const client = new EtcdClient(node.port)
   try {
-    const putBatch = (from: number): Json => ({
-      success: Array.from({ length: 128 }, (_, i) => ({
-        requestPut: { key: base64(`key${from + i}`), value: base64('v'.repeat(50)) },
-      })),
-    })
-    const incrementFiles = (): string[] =>
-      readdirSync(node.config.directory).filter((name) => name.startsWith('increment-'))
-
-    // Write until there is an incremental snapshot, and more keys than the 2,000 that one step deletes.
     let keys = 0
-    while (keys < 2100 || incrementFiles().length === 0) {
+    while (keys < keysMin || !hasIncrementalSnapshot(node)) {
       expect(await client.call('KV/Txn', putBatch(keys))).not.toHaveProperty('error')
-      keys += 128
+      keys += batchSize
     }
-    // In etcd's API, this range stands for all keys.
-    const everything = { key: base64('\0'), rangeEnd: base64('\0') }
     expect(await client.call('KV/Range', { ...everything, countOnly: true })).toMatchObject({ count: String(keys) })
 
+    // The delete finds every key after a restart, and is itself recovered after another one.
     await node.restart()
     expect(await client.call('KV/DeleteRange', everything)).toMatchObject({ deleted: String(keys) })
 

@@ -1,5 +1,6 @@
 // Goal: the objects that Synod creates still have their released classes and member names, including deprecated ones.
 // Method: each test is a small program written against an earlier release, which must compile and run.
+// `TallyCluster` is a simulated cluster, and its `present(id)` returns a running member.
 import { expect, test } from 'vitest'
 import { AccrualDetector, initialDetection, makeDetector, PerfectDetector } from 'synod/failure-detectors'
 import { Journal } from 'synod/journal'
@@ -24,9 +25,13 @@ test('`makeDetector` returns an instance of its class, and of no other', () => {
   const made = makeDetector(env, ['a'], options, () => state)
   const ofSubclass = new Subclass(env, ['a'], options, () => state.output)
 
-  const classes = [PerfectDetector, Subclass, AccrualDetector]
-  expect(classes.map((detectorClass) => made instanceof detectorClass)).toEqual([true, false, false])
-  expect(classes.map((detectorClass) => ofSubclass instanceof detectorClass)).toEqual([true, true, false])
+  expect(made).toBeInstanceOf(PerfectDetector)
+  expect(made).not.toBeInstanceOf(Subclass)
+  expect(made).not.toBeInstanceOf(AccrualDetector)
+
+  expect(ofSubclass).toBeInstanceOf(PerfectDetector)
+  expect(ofSubclass).toBeInstanceOf(Subclass)
+  expect(ofSubclass).not.toBeInstanceOf(AccrualDetector)
 })
 
 test('worlds, journals and faulty replicas are instances of the exported classes', () => {
@@ -68,11 +73,14 @@ test('the members of a subject have their released names', () => {
   for (const member of [raft, multiPaxos, pbft]) {
     expect(member).toBeInstanceOf(Member)
     // The values are those of a healthy member. What matters is that the old names can still be read.
-    expect([member?.standing.stranded, member?.departing, member?.hasRoom()]).toEqual([false, false, true])
+    expect(member?.standing.stranded).toBe(false)
+    expect(member?.departing).toBe(false)
+    expect(member?.hasRoom()).toBe(true)
     expect(member?.applyLoop.applied).toBeGreaterThan(0)
   }
 
-  expect([raft?.engine.standing.parting, multiPaxos?.engine.standing.parting]).toEqual([[], []])
+  expect(raft?.engine.standing.parting).toEqual([])
+  expect(multiPaxos?.engine.standing.parting).toEqual([])
   // `witnesses` is f + 1, and four replicas tolerate one fault.
   expect(pbft?.engine.distrust?.witnesses).toBe(2)
 })
@@ -85,11 +93,16 @@ test('the engines of a model have their released names', () => {
   const raft: Raft = raftModel(bounds as unknown as RaftBounds).make(env, 'a')
   const paxos: MultiPaxos = multiPaxosModel(bounds as unknown as MultiPaxosBounds).make(env, 'a')
 
-  expect([raft instanceof Raft, raft.standing.stranded, raft.state.heard]).toEqual([true, false, false])
-  expect([paxos instanceof MultiPaxos, paxos.standing.stranded, paxos.state.heard]).toEqual([true, false, false])
+  expect(raft).toBeInstanceOf(Raft)
+  expect(paxos).toBeInstanceOf(MultiPaxos)
+  for (const engine of [raft, paxos]) {
+    expect(engine.standing.stranded).toBe(false)
+    expect(engine.state.heard).toBe(false)
+  }
 })
 
 test('a subclass of `Member` may read `isStopping`', () => {
+  // The field is protected. A static method of a subclass may read it from any member.
   class Subclass<Message, Durable, Context> extends Member<Message, Durable, Context> {
     static isStopping(member: object): boolean {
       return (member as Subclass<unknown, unknown, unknown>).isStopping
@@ -101,5 +114,6 @@ test('a subclass of `Member` may read `isStopping`', () => {
 
   cluster.present('a').stop(nothing)
 
-  expect(['a', 'b'].map((id) => Subclass.isStopping(cluster.present(id)))).toEqual([true, false])
+  expect(Subclass.isStopping(cluster.present('a'))).toBe(true)
+  expect(Subclass.isStopping(cluster.present('b'))).toBe(false)
 })

@@ -54,11 +54,13 @@ describe('a test double of a database', () => {
 
   test('has the later members for code that reads them', () => {
     // This compiles only if `version` and `transaction` are not typed as optional.
-    const count = (db: Database): number =>
-      db.transaction<number[]>(() => [db.version]).map((version) => version + 1).length
+    const nextVersions = (db: Database): number[] => {
+      const versions = db.transaction<number[]>(() => [db.version])
+      return versions.map((version) => version + 1)
+    }
     const db: Database = { ...doubleOf([]), version: 1, transaction: (work) => work() }
 
-    expect(count(db)).toBe(1)
+    expect(nextVersions(db)).toEqual([2])
     expectTypeOf<ReadonlyDatabase['version']>().toEqualTypeOf<number>()
   })
 
@@ -83,7 +85,11 @@ test('a delegated proof-of-stake node runs on a state without `locked`', () => {
     date: () => genesis.time * 1000 + options.blockInterval,
     sign: () => new Uint8Array(64),
     verify: () => true,
-    ...Object.fromEntries(['persist', 'send', 'setTimer', 'adopt', 'decide'].map((name) => [name, nothing])),
+    persist: nothing,
+    send: nothing,
+    setTimer: nothing,
+    adopt: nothing,
+    decide: nothing,
   } as unknown as DelegatedProofOfStakeEnvironment
   const node = new DelegatedProofOfStake(env, ['a'], options)
 
@@ -99,6 +105,7 @@ test('a delegated proof-of-stake node runs on a state without `locked`', () => {
 })
 
 test('an engine with neither `status` nor `standing` is refused with a reason', () => {
+  // `standing` is the former name of `status`. The type demands neither, so `withStatus` checks at run time.
   expect(() => withStatus({} as LogEngine<unknown, unknown, unknown>)).toThrow('an engine needs the field `status`')
 })
 
@@ -107,6 +114,7 @@ type Serves<Type, Later extends keyof Type> =
   Omit<Type, Later> extends Type ? (undefined extends Type[Later] ? false : true) : false
 
 test('other types serve the programs from before and after they grew', () => {
+  // The numbers are placeholders for type arguments that do not matter here.
   expectTypeOf<Serves<World, 'compact'>>().toEqualTypeOf<true>()
   expectTypeOf<Serves<MachineEnvironment<1, 2>, 'respond'>>().toEqualTypeOf<true>()
   expectTypeOf<MachineEnvironment<1, 2>>().toExtend<Responds>()

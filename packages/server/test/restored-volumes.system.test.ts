@@ -56,16 +56,33 @@ async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
   for (const member of members) await member.start()
 }
 
+/** Whether every member serves a linearizable read, and so has met its peers. */
+async function allServeReads(cluster: RealCluster): Promise<boolean> {
+  const responses = await Promise.all(
+    cluster.members.map(async (_, i) => cluster.ask(i + 1, 'KV/Range', { key: btoa('later') })),
+  )
+  return responses.every((response) => 'header' in response)
+}
+
+/** Runs `synod doctor` until its report contains all these phrases, and returns that report. */
+async function waitForDoctorToSay(cluster: RealCluster, phrases: readonly string[]): Promise<string> {
+  const { members } = cluster
+  let report = ''
+  await cluster.until(async () => {
+    for (const member of members) await restartIfHalted(member)
+    const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
+    report = stdout
+    return phrases.every((phrase) => report.includes(phrase))
+  })
+  return report
+}
+
 test('restored volumes need the flag, which doctor names, and then continue at a higher revision', async () => {
   const cluster = await startCluster(3)
   const { members } = cluster
   await restoreUnevenCopies(cluster)
 
-  await cluster.until(async () => {
-    for (const member of members) await restartIfHalted(member)
-    const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
-    return stdout.includes('waiting for the operator') && stdout.includes('--accept-reverted-majority')
-  })
+  await waitForDoctorToSay(cluster, ['waiting for the operator', '--accept-reverted-majority'])
 
   for (const member of members) {
     await member.stop()
@@ -76,33 +93,19 @@ test('restored volumes need the flag, which doctor names, and then continue at a
   const { count, header } = await cluster.ask(1, 'KV/Range', { key: btoa('kept') })
   expect(count).toBe('1')
   // The recovery raises the revision by a billion, so that no revision of a lost write is used again.
-  expect(Number(Object(header).revision)).toBeGreaterThan(1_000_000_000)
+  const { revision } = header as { revision: string }
+  expect(Number(revision)).toBeGreaterThan(1_000_000_000)
 })
 
 test('doctor names a disaster recovery as the way out for restored PBFT volumes', async () => {
   const cluster = await startCluster(4, { engine: 'pbft' })
-  const { members } = cluster
   await restoreUnevenCopies(cluster)
 
-  let report = ''
-  await cluster.until(async () => {
-    for (const member of members) await restartIfHalted(member)
-    const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
-    report = stdout
-    return report.includes('too many have lost records')
-  })
+  const report = await waitForDoctorToSay(cluster, ['too many have lost records'])
 
   expect(report).toContain('A PBFT cluster then needs a disaster recovery')
   expect(report).not.toContain('--accept-reverted-majority')
 })
-
-/** Whether every member serves a linearizable read, and so has met its peers. */
-async function allServeReads(cluster: RealCluster): Promise<boolean> {
-  const responses = await Promise.all(
-    cluster.members.map(async (_, i) => cluster.ask(i + 1, 'KV/Range', { key: btoa('later') })),
-  )
-  return responses.every((response) => 'header' in response)
-}
 
 test('a member refuses the snapshot file of another cluster', async () => {
   const snapshotsIn = ({ directory }: RealMember): string[] =>

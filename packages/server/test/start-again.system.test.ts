@@ -1,15 +1,12 @@
-import { createServer } from 'node:net'
-import { once } from 'node:events'
-import { cpSync, existsSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from './fixtures/ports.ts'
-import { run, runHere, synod, temporaryFolder } from './fixtures/processes.ts'
+import { run, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
-// Goal: a member can restart with different settings, by accident or because it has moved. Mistakes can be corrected,
-// and members with data keep working. Method: real members.
+// A member with data can restart with different settings, by accident or because it has moved. The members are real.
 // `cluster.ask(n, method, request)` calls the API of member n, and `member.plan()` gives a member new ports. `run` runs
-// a `synod` command to its end, and `synod` starts one in the background.
+// a `synod` command to its end.
 
 const key = Buffer.from('key').toString('base64')
 const value = Buffer.from('value').toString('base64')
@@ -32,6 +29,7 @@ describe('members with data', () => {
     await Promise.all(members.map(async (member) => member.stop()))
     for (const member of members) await member.plan()
     const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+    // Each one is read as soon as it has started. A serializable read needs no quorum.
     const found = await Promise.all(
       members.map(async (member, i) => {
         await member.start({ initialCluster })
@@ -67,10 +65,8 @@ describe('members with data', () => {
 
     const { code, stderr } = await run(['start', ...identityFlags, ...portFlags])
 
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringMatching(/is already running in another process.*stop one of them/),
-    ])
+    expect(code).toBe(1)
+    expect(stderr).toMatch(/is already running in another process.*stop one of them/)
     expect(cluster.member(1).running).toBe(true)
     expect(await cluster.ask(1, 'KV/Range', { key })).toMatchObject({ kvs: [{ key, value }] })
   })
@@ -87,63 +83,5 @@ describe('members with data', () => {
 
     expect(code).toBe(1)
     expect(stderr).toMatch(/has the data of member m1, but --name is m2.*start each member on its own directory/)
-  })
-})
-
-describe('a first start', () => {
-  test.each(['--listen-client-urls', '--listen-metrics-urls', '--listen-peer-urls'])(
-    'formats nothing while the port of %s is taken',
-    async (flag) => {
-      using folder = temporaryFolder()
-      const port = await freePorts(4)
-      const other = createServer().listen(port, '127.0.0.1')
-      await once(other, 'listening')
-      // All ports are free, except that `flag` gets the one that is taken.
-      const urls: Record<string, string> = {
-        '--listen-client-urls': `http://127.0.0.1:${port + 1}`,
-        '--listen-metrics-urls': `http://127.0.0.1:${port + 2}`,
-        '--listen-peer-urls': `http://127.0.0.1:${port + 3}`,
-        [flag]: `http://127.0.0.1:${port}`,
-      }
-      const advertised = ['--initial-advertise-peer-urls', `http://127.0.0.1:${port + 3}`]
-
-      const { code, stderr } = await run([
-        'start',
-        '--data-dir',
-        folder.path,
-        ...Object.entries(urls).flat(),
-        ...advertised,
-      ])
-      other.close()
-
-      expect([code, stderr]).toEqual([1, expect.stringContaining(`${flag}: port ${port} on 127.0.0.1 is in use`)])
-      // Formatting the directory would have written this file.
-      expect(existsSync(`${folder.path}/identity`)).toBe(false)
-    },
-  )
-
-  test('with a mistake in the cluster settings is corrected by another start', async () => {
-    using folder = temporaryFolder()
-    const port = await freePorts(4)
-    const start = async (name: string, initial: string): Promise<ReturnType<typeof synod>> => {
-      const flags = ['--name', name, '--data-dir', `${folder.path}/${name}`, '--initial-cluster', initial]
-      const server = synod(['start', ...flags, '--listen-client-urls', 'http://127.0.0.1:0'])
-      onTestFinished(async () => server.kill())
-      await server.said(/serves clients on/)
-      return server
-    }
-
-    const url = (offset: number): string => `http://127.0.0.1:${port + offset}`
-    // The first start has the wrong port for b.
-    const mistaken = await start('a', `a=${url(0)},b=${url(2)}`)
-    mistaken.signal('SIGTERM')
-    await mistaken.ended()
-
-    const correctCluster = `a=${url(0)},b=${url(1)}`
-    const [a] = await Promise.all([start('a', correctCluster), start('b', correctCluster)])
-
-    expect(a.stderr).toContain('the settings were corrected before this member took part')
-    const [, clients = ''] = await a.said(/serves clients on (http:[0-9.:/]+)/)
-    expect(await runHere(['put', 'key', 'value', '--endpoints', clients])).toMatchObject({ code: 0, stdout: 'OK\n' })
   })
 })

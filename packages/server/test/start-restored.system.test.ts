@@ -10,24 +10,30 @@ import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 import { until } from './fixtures/until.ts'
 
-// Goal: members that were restored from one file form a cluster; a member whose restore was forgotten is refused, since two
-// such members could decide without the restored state. Method: three members, of which one is restored too late.
+// Members that were restored from one snapshot file form a cluster. A member whose restore was forgotten is refused,
+// since two such members could decide without the restored state. `runHere` runs a `synod` command, and
+// `despiteSpawns` retries a start whose port is briefly held by a process that another test is spawning.
 
 /** A snapshot that etcd has saved. Its key "changed" has version 2. */
 const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../testdata/snapshots/etcd-3.5.db.gz')))
 /** A restored member must be started with the same token. The fixtures start all members with this one. */
 const tokenFlag = ['--initial-cluster-token', 'test']
 
-test('only restored members take part in a restored cluster', async () => {
+/** Writes the snapshot to a file in a new folder, which is removed when the test ends. */
+function writeSnapshot(): { folder: string; file: string } {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const file = join(folder.path, 'etcd.db')
   writeFileSync(file, fromEtcd)
+  return { folder: folder.path, file }
+}
 
-  // The three peer ports come first, and then the three client ports.
-  const port = await freePorts(6)
+test('only restored members take part in a restored cluster', async () => {
+  const { folder, file } = writeSnapshot()
+  const firstPeerPort = await freePorts(6)
   const names = ['a', 'b', 'c']
-  const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${port + i}`).join(',')
+  const clientPortOf = (name: string): number => firstPeerPort + names.length + names.indexOf(name)
+  const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${firstPeerPort + i}`).join(',')
 
   const restore = async (name: string, dataDir: string): Promise<void> => {
     const flags = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster]
@@ -38,7 +44,7 @@ test('only restored members take part in a restored cluster', async () => {
   const log = { ...silent, warn: (message: string): void => void warnings.push(message) }
   /** Returns a function that stops the member. */
   const start = async (name: string, dataDir: string): Promise<() => Promise<void>> => {
-    const listenClientUrls = `http://127.0.0.1:${port + 3 + names.indexOf(name)}`
+    const listenClientUrls = `http://127.0.0.1:${clientPortOf(name)}`
     const timing = { heartbeatInterval: 30, electionTimeout: 300 }
     const server = await despiteSpawns(async () =>
       startServer(configFor(name, { ...timing, dataDir, initialCluster, listenClientUrls }), log),
@@ -49,18 +55,18 @@ test('only restored members take part in a restored cluster', async () => {
   }
 
   // Member b starts without its restore, and is refused.
-  await restore('a', join(folder.path, 'a'))
-  await start('a', join(folder.path, 'a'))
-  const stopFresh = await start('b', join(folder.path, 'b-empty'))
+  await restore('a', join(folder, 'a'))
+  await start('a', join(folder, 'a'))
+  const stopEmptyB = await start('b', join(folder, 'b-empty'))
   await until(() => warnings.some((text) => text.includes('cluster-mismatch')))
-  await stopFresh()
+  await stopEmptyB()
 
   // Once b and c are restored too, the cluster serves the snapshot's data.
   for (const name of ['b', 'c']) {
-    await restore(name, join(folder.path, name))
-    await start(name, join(folder.path, name))
+    await restore(name, join(folder, name))
+    await start(name, join(folder, name))
   }
-  const client = new EtcdClient(port + 3)
+  const client = new EtcdClient(clientPortOf('a'))
   onTestFinished(() => client.close())
   const key = Buffer.from('changed').toString('base64')
   const readKey = async (): Promise<string> => JSON.stringify(await client.call('KV/Range', { key }))
@@ -70,14 +76,12 @@ test('only restored members take part in a restored cluster', async () => {
   expect(JSON.parse(response)).toMatchObject({ kvs: [{ key, version: '2', modRevision: expect.any(String) }] })
 })
 
-// Goal: a PBFT cluster can start from a restored state too. Method: four directories from one file.
 test('a PBFT cluster starts from a restored state', async () => {
   const cluster = new RealCluster({ engine: 'pbft' })
   onTestFinished(async () => cluster.stop())
-  const folder = temporaryFolder()
-  onTestFinished(() => folder[Symbol.dispose]())
-  const file = join(folder.path, 'etcd.db')
-  writeFileSync(file, fromEtcd)
+  const { file } = writeSnapshot()
+
+  // Reserve names, ports and signing keys for four members, without starting them.
   const members = await Promise.all([1, 2, 3, 4].map(async () => cluster.plan()))
   const keysOf = cluster.signingKeys()
   const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')

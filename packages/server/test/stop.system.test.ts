@@ -29,10 +29,14 @@ async function startMembers(): Promise<[Running, ...Running[]]> {
   })
   await Promise.all(members.map(async (member) => member.said(/serves clients/)))
 
-  // Wait until all three logs name the same leader last.
+  /** The number of the leader that the member's log has named last. */
   const leaderOf = ({ stderr }: Running): string | undefined =>
     [...stderr.matchAll(/elected leader m(\d)/g)].at(-1)?.[1]
-  await expect.poll(() => members.map(leaderOf).join()).toMatch(/^(\d),\1,\1$/)
+  const allNameOneLeader = (): boolean => {
+    const named = new Set(members.map(leaderOf))
+    return named.size === 1 && !named.has(undefined)
+  }
+  await expect.poll(allNameOneLeader).toBe(true)
 
   const leader = members.find((member, i) => leaderOf(member) === String(i))
   if (leader === undefined) throw new Error('no member leads')

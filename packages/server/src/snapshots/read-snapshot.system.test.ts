@@ -12,7 +12,7 @@ import {
   savedRevision,
   snapshotFileOf,
 } from '../../test/fixtures/snapshots/snapshot-files.ts'
-import { isPasswordHash } from '../users/passwords.ts'
+import { isPasswordHash } from '../users/bcrypt-hash.ts'
 import type { Row } from './bbolt-format.ts'
 import { revisionKey } from './etcd-rows.ts'
 import type { ReadSnapshot } from './read-snapshot.ts'

@@ -49,6 +49,7 @@ export function claimDirectory(directory: string, shape: DevShape): void {
   })
 }
 
+/** Writes `cluster.json`, replacing any earlier one. */
 export function writeShape(directory: string, shape: DevShape): void {
   const text = `${JSON.stringify({ v: version, ...shape })}\n`
   guarded(directory, () => writeFileSync(join(directory, fileName), text, { mode: 0o600 }))
@@ -65,7 +66,8 @@ function checkRestart(directory: string, stored: DevShape, shape: DevShape): voi
     )
   }
 
-  if (nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls && engine === shape.engine) return
+  const hasSameUrls = nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls
+  if (hasSameUrls && engine === shape.engine) return
 
   const withEngine = stored.engine === undefined ? '' : ` with --engine ${stored.engine}`
   const withTls = tls ? ' --tls' : ', without --tls'

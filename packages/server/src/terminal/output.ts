@@ -64,6 +64,7 @@ export function keyValueJson(kv: KeyValue): object {
     createRevision: kv.createRevision,
     modRevision: kv.modRevision,
     version: kv.version,
+    // The ID 0 means that the key has no lease.
     ...(kv.lease === 0n ? {} : { lease: hexadecimal(kv.lease) }),
   }
 }
@@ -78,7 +79,9 @@ export function named(name: string, bytes: Uint8Array): object {
 export function table(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map((cell) => printable(cell)))
   const widths: number[] = []
-  for (const row of rows) for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)
+  for (const row of rows) {
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length)
+  }
 
   const padded = (cell: string, column: number): string => cell.padEnd(widths[column] ?? 0)
   const lines = rows.map((row) => row.map(padded).join('  ').trimEnd())

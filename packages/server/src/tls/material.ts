@@ -1,13 +1,22 @@
-import { constants, createPrivateKey } from 'node:crypto'
-import type { KeyObject, X509Certificate } from 'node:crypto'
+import { constants } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
-import { certificatesIn, dateProblem, isOf, lastCommonName, namesHost, secureContextOf } from 'synod/internal/runtime'
+import { dateProblem, isOf, secureContextOf } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../base/exit.ts'
-import { commonNameOf, subjectText, type Purpose } from './certificates/certificate.ts'
-import { namesIn } from './certificates/names.ts'
-import { pemOf, purposesOf, readTlsFile } from './certificates/reading.ts'
+import type { Purpose } from './certificates/certificate.ts'
+import { pemOf, purposesOf } from './certificates/reading.ts'
 import type { NamedFile, TlsProtocol, TlsSettings } from '../config/tls/tls-settings.ts'
-import { readRevocations, type Revocations } from './revocations.ts'
+import type { CertificateCheck } from './name-checks.ts'
+import {
+  fileError,
+  keyIn,
+  parseCertificateFile,
+  readAuthorities,
+  readNamedFile,
+  readRevoked,
+  type ReadFile,
+} from './parse-files.ts'
+import type { Revocations } from './revocations.ts'
 
 /** The checked contents of one port's certificate, key, CA and revocation files. */
 export interface Material {
@@ -23,12 +32,6 @@ export interface Material {
   /** The context that was created from `options`. */
   readonly context: SecureContext
 }
-
-/** An additional check of a valid certificate. Returns the reason if it is the wrong one. */
-export type CertificateCheck = (certificate: X509Certificate) => string | undefined
-
-/** Returns the contents of a file. Throws a `CommandError` that names the flag and the file. */
-export type ReadFile = (file: NamedFile) => Buffer
 
 interface ReadOptions {
   /** By default, the files are read synchronously. */
@@ -139,6 +142,7 @@ function intermediatesOf(
   return issuer === undefined ? [] : [issuer, ...intermediatesOf(issuer, others, authorities)]
 }
 
+/** Converts the settings for TLS versions, ciphers and curves to the options of Node.js. */
 export function protocolOptions({ minVersion, maxVersion, ciphers, curves }: TlsProtocol): SecureContextOptions {
   return {
     minVersion,
@@ -150,126 +154,6 @@ export function protocolOptions({ minVersion, maxVersion, ciphers, curves }: Tls
   }
 }
 
-function readRevoked(file: NamedFile | undefined, read: ReadFile): Revocations {
-  if (file === undefined) return new Map()
-  const bytes = read(file)
-  try {
-    return readRevocations(bytes)
-  } catch (error) {
-    throw fileError(file, `cannot be read as a certificate revocation list in PEM or DER: ${messageOf(error)}`)
-  }
-}
-
-/** Parses the CA file, whose contents are `text`, and checks that it has a usable CA. */
-function readAuthorities(
-  text: string,
-  file: NamedFile,
-  checkDates: (file: NamedFile, certificate: X509Certificate) => void,
-): X509Certificate[] {
-  const all = parseCertificateFile(file, text)
-  const unexpired = all.filter((authority) => new Date(authority.validTo) > new Date())
-
-  // During a rotation, the old CA may stay in the file. So an expired CA is a problem only if all have expired, and
-  // then the first one is reported.
-  if (unexpired.length === 0) checkDates(file, all[0])
-
-  // The file needs a CA certificate, or a self-signed one, which can be trusted by itself. If it has neither, the
-  // operator has probably named the wrong file.
-  if (!all.some((authority) => authority.ca || authority.subject === authority.issuer))
-    throw fileError(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
-  return all
-}
-
 function throwError(error: CommandError): never {
   throw error
-}
-
-/**
- * Checks that the ports' certificate, key and CA files can be read. Throws a `CommandError` that lists all unreadable
- * files at once, because they often share one wrong directory.
- */
-export function mustBeReadable(ports: readonly (TlsSettings | undefined)[]): void {
-  const files = ports.flatMap((port) => [
-    port?.certificate,
-    port?.key,
-    port?.authority,
-    port?.outgoing?.certificate,
-    port?.outgoing?.key,
-  ])
-  const faults = files.flatMap((file) => {
-    try {
-      if (file !== undefined) readNamedFile(file)
-      return []
-    } catch (error) {
-      return [messageOf(error)]
-    }
-  })
-  if (faults.length > 0) throw new CommandError(faults.join('\n'))
-}
-
-function readNamedFile({ flag, path }: NamedFile): Buffer {
-  return readTlsFile(path, `${flag} ${path}`)
-}
-
-function parseCertificateFile(file: NamedFile, text: string): [X509Certificate, ...X509Certificate[]] {
-  let all: X509Certificate[]
-  try {
-    all = certificatesIn(text)
-  } catch (error) {
-    throw fileError(file, `has a certificate that cannot be read: ${messageOf(error)}`)
-  }
-
-  const [first, ...others] = all
-  if (first === undefined) throw fileError(file, 'has no certificate in PEM or DER')
-  return [first, ...others]
-}
-
-function keyIn(text: string, file: NamedFile): KeyObject {
-  if (/ENCRYPTED/.test(text))
-    throw fileError(file, 'is encrypted, but a server cannot ask for a password: store it unencrypted, with mode 0600')
-  try {
-    return createPrivateKey(text)
-  } catch {
-    // OpenSSL's message (DECODER routines::unsupported) does not help, and may quote the key.
-    throw fileError(file, 'has no private key in PEM or DER')
-  }
-}
-
-function fileError({ flag, path }: NamedFile, what: string): CommandError {
-  return new CommandError(`${flag} ${path} ${what}`)
-}
-
-/**
- * Checks the other side's certificate against the allowed common names and host names, if the operator has listed any.
- * Returns the reason if it is refused.
- */
-export function allowListProblem(
-  certificate: X509Certificate,
-  { allowedNames, allowedHosts }: TlsSettings,
-): string | undefined {
-  if (allowedNames !== undefined) {
-    // A certificate may have several common names. etcd compares the last one, and earlier releases of Synod compared
-    // the first (`commonNameOf`). Either is accepted, so that certificates which worked with one of them keep working.
-    const name = lastCommonName(certificate.toLegacyObject())
-    const isAllowed = allowedNames.some((allowed) => allowed === name || allowed === commonNameOf(certificate.subject))
-    if (!isAllowed && name === undefined) return 'its certificate has no common name'
-    if (!isAllowed)
-      return `the common name of its certificate is ${JSON.stringify(name)}, not ${allowedNames.join(' or ')}`
-  }
-
-  if (allowedHosts !== undefined && !allowedHosts.some((host) => namesHost(certificate, host)))
-    return `its certificate does not name ${allowedHosts.join(' or ')}`
-  return undefined
-}
-
-/**
- * Returns a check that a certificate is valid for each of the hosts. Each host comes with the flag that advertises it.
- */
-export function hostCheck(hosts: readonly { readonly host: string; readonly flag: string }[]): CertificateCheck {
-  return (certificate) => {
-    const missing = hosts.find(({ host }) => !namesHost(certificate, host))
-    if (missing === undefined) return undefined
-    const names = namesIn(certificate).join(', ') || 'none'
-    return `does not name ${missing.host} (${missing.flag}), so clients that connect there would refuse it. Its names are: ${names}`
-  }
 }

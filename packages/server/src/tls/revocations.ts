@@ -1,25 +1,16 @@
 import type { X509Certificate } from 'node:crypto'
 import { Malformed } from 'synod/internal/core'
 import { isOf } from 'synod/internal/runtime'
-import { subjectText } from './certificates/certificate.ts'
+import { childrenOf, itemsIn, tags, type Item } from './certificates/der-reader.ts'
+import { subjectText } from './certificates/subject.ts'
 
 // Reads certificate revocation lists (CRLs), and checks the other side's certificate against them. Node.js has no
-// parser for CRLs, so this file has a small DER reader. A list and a certificate both have the form
+// parser for CRLs, so their DER is taken apart here. A list and a certificate both have the form
 //
 //     SEQUENCE { SEQUENCE { the signed fields }, signature algorithm, signature }
 
 /** The revoked serial numbers, by the normalized name of their issuer (see `issuerIn`). */
 export type Revocations = ReadonlyMap<string, ReadonlySet<bigint>>
-
-/** One item of DER (X.690 §8.1). */
-interface Item {
-  readonly tag: number
-  readonly content: Buffer
-}
-
-const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
-/** As the first byte of a length, this stands for an unknown length, which DER does not allow. */
-const indefiniteLength = 0x80
 
 /**
  * Checks the other side's certificate (`leaf`), whose signature TLS has already verified. Returns why it must be
@@ -36,8 +27,8 @@ export function revocationProblem(
   const describe = ({ subject, serialNumber }: X509Certificate): string =>
     `${subjectText(subject)}, serial number ${serialNumber}`
   // As in etcd, a leaf is revoked if its serial number is on any list, whoever issued that list.
-  if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
-    return `its certificate was revoked (${describe(leaf)})`
+  const isLeafRevoked = [...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber)))
+  if (isLeafRevoked) return `its certificate was revoked (${describe(leaf)})`
 
   // The leaf is fine, so check the CAs above it. `chain` grows as the loop finds each certificate's issuers, and
   // iterating over a Set also visits what is added meanwhile.
@@ -82,12 +73,17 @@ export function readRevocations(file: Buffer): Revocations {
   const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]*)-----END X509 CRL-----/g)]
   const begunBlocks = text.split('-----BEGIN X509 CRL').length - 1
   if (blocks.length !== begunBlocks) throw new Malformed('a PEM block has no end')
+  // A file without PEM blocks must be a single list in DER.
   const lists = blocks.length === 0 ? [file] : blocks.map(([, base64 = '']) => Buffer.from(base64, 'base64'))
 
   const revoked = new Map<string, Set<bigint>>()
   for (const fields of lists.map(signedFields)) {
     const issuer = issuerIn(fields)
-    for (const serial of serialsIn(fields)) revoked.set(issuer, (revoked.get(issuer) ?? new Set()).add(serial))
+    for (const serial of serialsIn(fields)) {
+      const serials = revoked.get(issuer) ?? new Set()
+      serials.add(serial)
+      revoked.set(issuer, serials)
+    }
   }
   return revoked
 }
@@ -107,9 +103,11 @@ function signedFields(der: Buffer): Item[] {
 function issuerIn(fields: readonly Item[]): string {
   const [, name] = fields.filter(({ tag }) => tag === tags.sequence)
   // A name is a sequence of sets, and each set has pairs of a type and a value. Only the values are compared.
-  const values = childrenOf(name).flatMap(({ content }) =>
-    itemsIn(content).map((pair) => childrenOf(pair)[1]?.content.toString()),
-  )
+  const pairs = childrenOf(name).flatMap((set) => itemsIn(set.content))
+  const values = pairs.map((pair) => {
+    const [, value] = childrenOf(pair)
+    return value?.content.toString()
+  })
   return values
     .join()
     .toLowerCase()
@@ -137,32 +135,4 @@ function serialsIn(fields: readonly Item[]): bigint[] {
 /** Converts `X509Certificate.serialNumber`. Some CAs have issued negative numbers. */
 function serialOf(hexadecimal: string): bigint {
   return hexadecimal.startsWith('-') ? -BigInt(`0x${hexadecimal.slice(1)}`) : BigInt(`0x${hexadecimal}`)
-}
-
-function childrenOf(item: Item | undefined): Item[] {
-  if (item?.tag !== tags.sequence) throw new Malformed('expected an ASN.1 sequence')
-  return itemsIn(item.content)
-}
-
-/**
- * Splits DER into items. Each has a tag byte, a length and its content. A length up to 127 is a single byte. For a
- * longer one, the first byte is 0x80 plus the number of bytes that follow and hold the length.
- */
-function itemsIn(bytes: Buffer): Item[] {
-  const items: Item[] = []
-  let at = 0
-  while (at < bytes.length) {
-    // If the bytes end after the tag, the default makes the check below fail.
-    const [tag = 0, first = indefiniteLength] = bytes.subarray(at, at + 2)
-    const lengthBytes = first < 0x80 ? 0 : first - 0x80
-    const start = at + 2 + lengthBytes
-    if (first === indefiniteLength || lengthBytes > 4 || start > bytes.length)
-      throw new Malformed('an ASN.1 length is invalid')
-
-    const length = lengthBytes === 0 ? first : bytes.readUIntBE(at + 2, lengthBytes)
-    at = start + length
-    if (at > bytes.length) throw new Malformed('it is cut off')
-    items.push({ tag, content: bytes.subarray(start, at) })
-  }
-  return items
 }

@@ -2,7 +2,7 @@ import { assert } from 'synod/internal/core'
 import { tlsFileLimit } from './certificates/reading.ts'
 import { readBytesAsync } from '../base/input.ts'
 import type { NamedFile, TlsSettings } from '../config/tls/tls-settings.ts'
-import type { ReadFile } from './material.ts'
+import type { ReadFile } from './parse-files.ts'
 
 /** The TLS files of one port. `Credentials` expects the key first, when it checks the key's file permissions. */
 export function filesOf({ key, certificate, authority, revocations }: TlsSettings): NamedFile[] {

@@ -1,6 +1,6 @@
 import { constants, createHmac, sign, timingSafeEqual, verify } from 'node:crypto'
 import type { KeyObject, SignKeyObjectInput } from 'node:crypto'
-import { isInstance } from 'synod/internal/core'
+import { isInstance, present } from 'synod/internal/core'
 import type { JwtSettings } from '../config/auth-settings.ts'
 
 /** A token's claims, with etcd's names. */
@@ -63,7 +63,9 @@ export class Jwt {
     // `Object` turns null or undefined into an empty object, so that any JSON value can be destructured.
     const { alg } = Object(decodePart(head)) as { readonly alg?: unknown }
     // The token must not be able to choose the algorithm that verifies it.
-    if (alg !== method || more.length > 0) return undefined
+    if (alg !== method) return undefined
+    // A token has exactly three parts.
+    if (more.length > 0) return undefined
     if (!isSigned(method, verifyKey, `${head}.${body}`, Buffer.from(givenSignature, 'base64url'))) return undefined
 
     const { username, revision, exp, nbf } = Object(decodePart(body)) as Record<string, unknown>
@@ -108,7 +110,7 @@ function keyOptions(method: string, key: KeyObject): SignKeyObjectInput {
 
 function signature(method: string, key: KeyObject, text: string): Buffer {
   if (method.startsWith('HS')) {
-    const hmac = createHmac(hashOf(method) ?? '', key)
+    const hmac = createHmac(present(hashOf(method), 'an HS method names its hash function'), key)
     return hmac.update(text).digest()
   }
   return sign(hashOf(method), Buffer.from(text), keyOptions(method, key))

@@ -34,7 +34,7 @@ test("the threads skip cancelled calls, and no call gets another's result", asyn
   const passwords = started()
   const hash = await passwords.hash('right', activeCall)
 
-  const answers = await Promise.allSettled([
+  const [cancelled, right, wrong, unknownUser, rightAgain] = await Promise.allSettled([
     passwords.isRight('u', 'right', hash, { cancelled: true }),
     passwords.isRight('u', 'right', hash, activeCall),
     passwords.isRight('u', 'wrong', hash, activeCall),
@@ -42,13 +42,11 @@ test("the threads skip cancelled calls, and no call gets another's result", asyn
     passwords.isRight('u', 'right', hash, activeCall),
   ])
 
-  expect(answers).toMatchObject([
-    { status: 'rejected' },
-    { value: true },
-    { value: false },
-    { value: false },
-    { value: true },
-  ])
+  expect(cancelled).toMatchObject({ status: 'rejected' })
+  expect(right).toMatchObject({ value: true })
+  expect(wrong).toMatchObject({ value: false })
+  expect(unknownUser).toMatchObject({ value: false })
+  expect(rightAgain).toMatchObject({ value: true })
 })
 
 test('thousands of logins may wait, and those with the same name and password share one check', async () => {

@@ -4,6 +4,7 @@ import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { isError } from 'synod/internal/core'
 import { threadProgram } from '../base/thread-programs.ts'
+import { dummyHash, isPasswordHash } from './bcrypt-hash.ts'
 
 /** Hashes a password, or compares it with a hash. */
 export interface PasswordTask {
@@ -17,9 +18,6 @@ export interface PasswordTask {
 /** The new hash, or whether the password matches. */
 export type PasswordAnswer = string | boolean
 
-/** bcrypt ignores the bytes after this, so a longer password would be equivalent to its prefix. */
-export const passwordBytesMax = 72
-
 /**
  * The most memory that waiting calls may hold, which is enough for about 30,000. There must be a limit, because any
  * client that reaches the port can try to log in.
@@ -30,13 +28,6 @@ const callBytes = 2048
 
 /** One core is left to the member's event loop. */
 const threadsMax = Math.max(1, Math.min(availableParallelism() - 1, 8))
-
-/** The range of bcrypt costs that a client-supplied hash may have. Checking one at the maximum takes a few seconds. */
-const costMin = 4
-const costMax = 15
-
-/** `$2b$COST$`, followed by the salt and the digest. */
-const bcryptHash = /^\$2[abxy]?\$(\d\d)\$[./A-Za-z0-9]{53}$/
 
 /** The client's call that needs the result. It is cancelled if the client gives up. */
 interface Requester {
@@ -166,7 +157,9 @@ export class Passwords {
       waiter.reject(new Error('the call was cancelled'))
     }
 
-    if (job.waiters.size === 0 && this.queue.delete(job)) this.jobs.delete(job.key)
+    if (job.waiters.size > 0) return
+    const wasQueued = this.queue.delete(job)
+    if (wasQueued) this.jobs.delete(job.key)
   }
 
   /** Hands queued jobs to threads, oldest first. */
@@ -237,20 +230,6 @@ export function passwordProgram(): URL {
   return new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
 }
 
-/** A well-formed bcrypt hash, which takes as long to check as a real one. */
-function dummyHash(cost: number): string {
-  return `$2b$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`
-}
-
 function asError(error: unknown): Error {
   return isError(error) ? error : new Error(String(error))
-}
-
-/** Whether the bytes are a bcrypt hash that can be checked in reasonable time. */
-export function isPasswordHash(bytes: Uint8Array): boolean {
-  const match = bcryptHash.exec(Buffer.from(bytes).toString('latin1'))
-  if (match === null) return false
-
-  const cost = Number(match[1])
-  return cost >= costMin && cost <= costMax
 }

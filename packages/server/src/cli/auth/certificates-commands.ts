@@ -2,7 +2,8 @@
 // the result.
 
 import { join } from 'node:path'
-import { createCertificates, parseMembers, type CreatedCertificates } from '../../tls/certificates/create.ts'
+import { createCertificates, type CreatedCertificates } from '../../tls/certificates/create.ts'
+import { parseMembers } from '../../tls/certificates/members-flag.ts'
 import { exitCodes } from '../../base/exit.ts'
 import { checkName } from '../../config/initial-members.ts'
 import { printJson, printLine, table } from '../../terminal/output.ts'

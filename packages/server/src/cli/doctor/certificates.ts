@@ -4,7 +4,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { certificatesIn } from 'synod/internal/runtime'
-import { subjectText } from '../../tls/certificates/certificate.ts'
+import { subjectText } from '../../tls/certificates/subject.ts'
 import { pemOf, daysLeft, expiresSoon, readTlsFile } from '../../tls/certificates/reading.ts'
 import { hasFileModes, isOpenToAll } from '../../base/file-modes.ts'
 import { CommandError, messageOf } from '../../base/exit.ts'

@@ -1,6 +1,7 @@
 import { isError } from 'synod/internal/core'
 import { Code, type Unary } from 'synod/internal/grpc'
-import { isPasswordHash, passwordBytesMax, PasswordsClosed } from '../../users/passwords.ts'
+import { isPasswordHash, passwordBytesMax } from '../../users/bcrypt-hash.ts'
+import { PasswordsClosed } from '../../users/passwords.ts'
 import { refuse } from '../failures.ts'
 import { serverStopped, tooManyRequests } from '../statuses.ts'
 import type { Status } from '../statuses.ts'

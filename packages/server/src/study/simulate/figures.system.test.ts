@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { run, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { run, temporaryFolder, type Ended } from '../../../test/fixtures/processes.ts'
 import { plotSvg } from './figures-plot.ts'
 import { Figures } from './figures.ts'
 
@@ -44,18 +44,26 @@ test('plots one point per series, and escapes markup in names', () => {
   expect(svg).toContain('>time, ms<')
 })
 
-test('the command prints and plots measurements, and rejects --svg if there are none', async () => {
+async function simulateWithPlot(protocol: string, svg: string): Promise<Ended> {
+  return run(['simulate', protocol, '--seeds', '2', '--jobs', '1', '--verbose', '--svg', svg])
+}
+
+test('the command prints and plots measurements', async () => {
   using folder = temporaryFolder()
   const svg = join(folder.path, 'quality.svg')
-  const command = async (name: string): ReturnType<typeof run> =>
-    run(['simulate', name, '--seeds', '2', '--jobs', '1', '--verbose', '--svg', svg])
 
-  const measured = await command('failure-detectors')
+  const measured = await simulateWithPlot('failure-detectors', svg)
+
   expect(measured.code).toBe(0)
   expect(measured.stdout).toMatch(/^Measurements: median \(p99\) +detection time, ms +mistake rate/m)
   expect(readFileSync(svg, 'utf8')).toMatch(/^<svg .*<\/svg>\n$/s)
+})
 
-  const nothing = await command('chandra-toueg')
+test('the command rejects --svg for a protocol without measurements', async () => {
+  using folder = temporaryFolder()
+
+  const nothing = await simulateWithPlot('chandra-toueg', join(folder.path, 'quality.svg'))
+
   expect(nothing.code).toBe(2)
   expect(nothing.stderr).toContain('chandra-toueg has no measurements for --svg to plot')
 })

@@ -1,3 +1,4 @@
+import { present } from 'synod/internal/core'
 import type { Figure } from 'synod/internal/simulator'
 import { table } from '../../terminal/output.ts'
 import { median, rough } from './numbers.ts'
@@ -57,8 +58,9 @@ export class Figures {
 
     const sorted = values.toSorted((a, b) => a - b)
     const sum = sorted.reduce((total, value) => total + value, 0)
-    const p99 = sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0
-    return { unit, samples: sorted.length, median: median(sorted) ?? 0, mean: sum / sorted.length, p99 }
+    const middle = present(median(sorted), 'there are samples')
+    const p99 = present(sorted[Math.ceil(sorted.length * 0.99) - 1], 'there are samples')
+    return { unit, samples: sorted.length, median: middle, mean: sum / sorted.length, p99 }
   }
 
   json(): object {

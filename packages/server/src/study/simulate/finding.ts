@@ -1,19 +1,17 @@
-import { counted, grouped } from 'synod/internal/simulator'
+import { counted } from 'synod/internal/simulator'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
 import { CommandError } from '../../base/exit.ts'
-import { invocation, quoted } from '../../base/shell.ts'
 import { writeArtefactFile } from './artefact-file.ts'
 import type { Finding } from './campaign.ts'
 import type { Interruption } from '../../terminal/interruption.ts'
 import type { ProgressLine } from '../../terminal/progress-line.ts'
 import type { Protocol } from './protocols.ts'
-import { eventsText, headingText, violationText } from './timeline.ts'
 import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
 // What `synod simulate` does with a failed seed. It shrinks the run, by removing faults and requests from its plan for
-// as long as the same invariant still fails. It then saves the smallest plan as a replay file, and describes it.
+// as long as the same invariant still fails. It then saves the smallest plan as a replay file.
 //
 // The size of a plan is its number of faults and requests. The output calls those "events".
 
@@ -48,7 +46,7 @@ export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly place: ReplayFile | NotWritten
 }
 
-interface ReplayFile {
+export interface ReplayFile {
   readonly file: string
   readonly bytes: number
   /** True if the run of a user's protocol was too long to record. The playground then needs the protocol's module. */
@@ -56,20 +54,20 @@ interface ReplayFile {
 }
 
 /** Takes the place of a `ReplayFile` that could not be written. */
-interface NotWritten {
+export interface NotWritten {
   readonly file?: undefined
   readonly why: string
 }
 
 /** A seed whose run has violated an invariant, as opposed to one that crashed its thread. */
-export type Failed = Extract<Finding, { readonly result: Result }>
+export type FailedSeed = Extract<Finding, { readonly result: Result }>
 
 /**
  * Shrinks a failing run in the first of the threads, and writes it to `file`. After Ctrl-C the smallest run so far is
  * written.
  */
 export async function saveFailure(
-  { seed, result }: Failed,
+  { seed, result }: FailedSeed,
   file: string,
   protocol: Protocol,
   [thread]: readonly Thread[],
@@ -143,60 +141,5 @@ function writeReplayFile(
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     return { why: error.message }
-  }
-}
-
-/** The command that replays a failed seed: from its file if that was written, and otherwise from the seed. */
-export function replayCommand(
-  saved: SavedFailure | undefined,
-  seed: number,
-  protocol: Protocol,
-  scenario?: string,
-): string {
-  const { name, argument } = protocol
-  if (saved?.place.file !== undefined) {
-    // The replay file's protocol name is enough to find a built-in protocol. A user's protocol needs its source file,
-    // which was the `argument` on the command line.
-    const isBuiltIn = name === argument
-    const protocolFile = isBuiltIn ? '' : `${quoted(argument)} `
-    return `${invocation()} simulate ${protocolFile}--artefact ${quoted(saved.place.file)}`
-  }
-
-  const scenarioFlag = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`
-  return `${invocation()} simulate ${quoted(argument)} --seed ${seed}${scenarioFlag}`
-}
-
-/** Describes how the run was shrunk, what happens in it, and where it was saved. */
-export function savedFailureText(saved: SavedFailure, protocol: Protocol): string {
-  const { plan, violation, place } = saved
-  const run = `${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}`
-  return `${shrinkingText(saved)}\n${run}\n\n${placeText(place)}\n`
-}
-
-function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
-  if (shrunk === undefined) return `Not shrunk, because ${unshrunk}.`
-
-  const { from, to, runs, seconds, stoppedBy } = shrunk
-  const text = `Shrunk from ${counted(from, 'event')} to ${grouped(to)}, in ${counted(runs, 'run')} and ${grouped(seconds, 1)} s.`
-  if (stoppedBy === undefined) return text
-
-  const reason = stoppedBy === 'time limit' ? 'reached its work limit' : 'was interrupted'
-  return `${text} Shrinking ${reason}, so a smaller run may also fail.`
-}
-
-function placeText(place: ReplayFile | NotWritten): string {
-  if (place.file === undefined) return `Not written: ${place.why}`
-
-  return `Written to ${place.file}, ${counted(place.bytes, 'byte')}.`
-}
-
-/** The JSON form of `savedFailureText`. */
-export function savedFailureJson({ plan, violation, shrunk, unshrunk, place }: SavedFailure): object {
-  return {
-    shrunk: shrunk ?? null,
-    ...(unshrunk === undefined ? {} : { unshrunk }),
-    smallest: { nodes: plan.nodes.length, events: sizeOf(plan), message: violation.message },
-    artefact: place.file ?? null,
-    ...(place.file === undefined ? { notWritten: place.why } : { bytes: place.bytes }),
   }
 }

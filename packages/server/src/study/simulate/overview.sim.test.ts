@@ -48,6 +48,7 @@ describe.each(runs)('$name', ({ name, run }) => {
       ...run,
       plan: { ...run.plan, settings: { liars: ['a'] } },
       answers: { ok: 100_000, rejected: 0, unknown: 0, unsent: 0 },
+      // Torn writes and clock skew are reported too, although a plan does not list them among its faults.
       fired: new Map([...faultTypes, 'tornWrite', 'skew'].map((type) => [type, 1])),
       checks: new Map([...checksOf(run).map((check) => [check, true] as const), ['an idle check', false]]),
     })
@@ -84,19 +85,20 @@ test('a check that was never in force is not listed as passed', () => {
   ])
 })
 
-test('every explained check exists', () => {
+test('every check that the report has an explanation for exists in some protocol', () => {
   const known = new Set(runs.flatMap(({ run }) => checksOf(run)))
 
   expect([...checkMeanings.keys()].filter((name) => !known.has(name))).toEqual([])
 })
 
-test('every reworded coverage goal exists', () => {
+test('every coverage goal that the report has a text for exists in some protocol or model', () => {
   // Only a run with an admin operation (an errand) has the goals for membership changes.
   const raft = protocolNamed('raft')
   const errands = [{ at: 0, nodes: ['a'], type: 'transfer', newcomers: [], operation: { type: 'transfer', of: [] } }]
   const administered = raft.run({ ...emptyRun(raft).plan, errands })
 
   const known = new Set([...administered.situations, ...runs.flatMap(({ run }) => run.situations)])
+  // The model checker's report uses the same texts, for the properties of each model's state space.
   for (const { parameters, space } of models) {
     const defaults = Object.fromEntries(parameters.map(({ name, fallback }) => [name, fallback]))
     for (const { name } of space(defaults).properties) known.add(name)

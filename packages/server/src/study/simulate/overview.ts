@@ -9,7 +9,7 @@ import { usualSeeds } from './seed-range.ts'
 import { inProgressText, seedsText, type CampaignInfo } from './summary.ts'
 
 // The default report on a campaign of `synod simulate`. It must fit on one screen, and need no knowledge of the
-// simulator. summary.ts has the reports for `--verbose` and `--json`.
+// simulator. summary.ts has the report for `--verbose`.
 
 const namedChecksMax = 4
 /** Every run has this check of the simulator's own machinery, which says little about a protocol. */
@@ -36,7 +36,8 @@ export function runsText(coverage: Coverage, { protocol, first, seconds, interru
 
 function simulatedText(hours: number): string {
   if (hours >= 1) return `${grouped(hours, 1)} hours`
-  return hours >= 1 / 60 ? `${grouped(hours * 60, 1)} minutes` : `${grouped(hours * 3600, 1)} seconds`
+  if (hours >= 1 / 60) return `${grouped(hours * 60, 1)} minutes`
+  return `${grouped(hours * 3600, 1)} seconds`
 }
 
 /** Lists the kinds of faults that took effect. Those that were only planned do not count. */

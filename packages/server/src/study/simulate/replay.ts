@@ -21,9 +21,10 @@ export async function replay(
   options: SimulateOptions,
   interruption: Interruption,
 ): Promise<number> {
+  // Ctrl-C stops the thread, which ends the run.
   interruption.endBy(() => void thread.stop())
   const quiet = options.quiet === true || options.json === true
-  const result = await runPlan(thread, artefact, !quiet)
+  const result = await runPlan(thread, artefact, { withTimeline: !quiet })
   if (result === undefined) return exitCodes.interrupted
 
   const match = compareViolations(artefact, result)
@@ -41,8 +42,8 @@ export async function replay(
   } else {
     // If the run differs from the recorded one, either the code has changed or the protocol is not deterministic. A
     // second replay tells which.
-    const withTimeline = false
-    const secondReplay = result.trace === artefact.trace ? result : await runPlan(thread, artefact, withTimeline)
+    const isSameRun = result.trace === artefact.trace
+    const secondReplay = isSameRun ? result : await runPlan(thread, artefact, { withTimeline: false })
     if (secondReplay === undefined) return exitCodes.interrupted
 
     const events = quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)
@@ -54,7 +55,11 @@ export async function replay(
 }
 
 /** Resolves to undefined after Ctrl-C. Throws `CommandError` if the run crashes its thread. */
-async function runPlan(thread: Thread, { plan }: Artefact, withTimeline: boolean): Promise<Result | undefined> {
+async function runPlan(
+  thread: Thread,
+  { plan }: Artefact,
+  { withTimeline }: { withTimeline: boolean },
+): Promise<Result | undefined> {
   try {
     return await thread.replay(plan, withTimeline)
   } catch (error) {

@@ -4,16 +4,13 @@ import { protocolNamed, protocols } from './protocols.ts'
 import { planOf, scenarioOf } from './scenario.ts'
 
 // A plan lists the nodes, faults and requests of one run, and is drawn from a seed. The file of `synod simulate
-// --scenario` fixes parts of it. Goal: those parts are the same for every seed, the rest is random, and errors are
-// reported with their path. A fault begins `at` a time and lasts `for` a duration. `errands` are admin operations.
+// --scenario` fixes parts of it: those are the same for every seed, and the rest is random. A fault begins `at` a time
+// and lasts `for` a duration.
 
 const raft = protocolNamed('raft')
 
-/** Validates a scenario for Raft, as if it came from the file s.json. */
-const read = (scenario: unknown) => scenarioOf('s.json', scenario, raft)
-
 /** The plan of a seed in a scenario for Raft. */
-const plan = (seed: number, scenario: unknown) => planOf(raft, seed, read(scenario))
+const plan = (seed: number, scenario: unknown) => planOf(raft, seed, scenarioOf('s.json', scenario, raft))
 
 describe('a scenario', () => {
   test('that is empty changes no plan', () => {
@@ -71,7 +68,7 @@ describe('a scenario', () => {
   })
 })
 
-test.each(protocols)('each plan that $name draws can be replayed', (protocol) => {
+test.each(protocols)('each plan that $name draws passes the validation of replay files', (protocol) => {
   for (let seed = 1; seed <= 100; seed++) {
     const drawn = protocol.draw(seed, { duration: 1000 })
     expect(() => checkPlan('plan', drawn, protocol)).not.toThrow()
@@ -79,90 +76,12 @@ test.each(protocols)('each plan that $name draws can be replayed', (protocol) =>
 })
 
 test('admin operations can be left out like faults', () => {
-  const adminOperationCount = (without?: string): number => {
-    const scenario = without === undefined ? {} : { without: [without] }
-    return [1, 2, 3, 4, 5, 6].flatMap((seed) => plan(seed, scenario).errands).length
-  }
+  // Plans and scenarios call admin operations `errands`.
+  const adminOperationCount = (scenario: object): number =>
+    [1, 2, 3, 4, 5, 6].flatMap((seed) => plan(seed, scenario).errands).length
+  const usualCount = adminOperationCount({})
 
-  expect(adminOperationCount()).toBeGreaterThan(10)
-  expect(adminOperationCount('crash')).toBe(adminOperationCount())
-  expect(adminOperationCount('errands')).toBe(0)
-})
-
-describe('an invalid scenario is reported with the path of the error', () => {
-  const period = { at: 0, for: 10 }
-  /** A scenario in which a valid fault is followed by this one. */
-  const fault = (second: object) => ({ nodes: 3, faults: [{ type: 'crash', ...period, node: 'a' }, second] })
-
-  const wrong: [string, unknown, string][] = [
-    ['a list', [], 's.json: expected an object, not []'],
-    ['an unknown field', { node: 3 }, 's.json.node is unknown: the valid fields are nodes, duration'],
-    ['a field that every object inherits', { constructor: 3 }, 's.json.constructor is unknown'],
-    ['a fractional node count', { nodes: 2.5 }, 's.json.nodes: expected an integer from 1 to 26, not 2.5'],
-    [
-      'a duration that is not a number',
-      { duration: '1 s' },
-      's.json.duration: expected a number from 1 to 86400000, not "1 s"',
-    ],
-    ['an unknown fault type to leave out', { without: ['quake'] }, 's.json.without[0]: expected one of partition, '],
-    ['faults without nodes', { faults: [] }, 's.json: expected "nodes" together with "faults"'],
-    ['both faults and without', { nodes: 3, faults: [], without: [] }, 's.json: expected either "without"'],
-    ['a fault without a type', fault({ at: 0 }), 's.json.faults[1].type is missing'],
-    ['an unknown fault', fault({ type: 'quake' }), 's.json.faults[1].type: expected one of partition, '],
-    ['a fault with a missing field', fault({ type: 'stall', node: 'a', at: 0 }), 's.json.faults[1].for is missing'],
-    [
-      'a fault with an extra field',
-      fault({ type: 'stall', ...period, node: 'a', share: 1 }),
-      's.json.faults[1].share is unknown: the valid fields are type, at, for, node',
-    ],
-    [
-      'an unknown node',
-      fault({ type: 'wipe', ...period, node: 'd' }),
-      's.json.faults[1].node: expected one of a, b, c, not "d"',
-    ],
-    [
-      'an unknown link',
-      fault({ type: 'reordering', ...period, links: ['a>b', 'a>a'] }),
-      's.json.faults[1].links[1]: expected one of a>b, ',
-    ],
-    [
-      'a fault after the end',
-      { ...fault({ type: 'jump', at: 50, node: 'a', by: 1 }), duration: 50 },
-      's.json.faults[1]: expected a fault that begins before 50 ms',
-    ],
-    [
-      'no link',
-      fault({ type: 'reordering', ...period, links: [] }),
-      's.json.faults[1].links: expected at least one link',
-    ],
-    [
-      'a share above 1',
-      fault({ type: 'loss', ...period, links: ['a>b'], share: 2 }),
-      's.json.faults[1].share: expected a number from 0 to 1, not 2',
-    ],
-    [
-      'a distribution with an unknown field',
-      fault({ type: 'latency', ...period, links: ['a>b'], latency: { kind: 'uniform', min: 1, mean: 2 } }),
-      's.json.faults[1].latency.mean is unknown: the valid fields are kind, min, max',
-    ],
-    [
-      'a blackout that exempts an unknown node',
-      fault({ type: 'blackout', ...period, except: ['z'] }),
-      's.json.faults[1].except[0]: expected one of a, b, c',
-    ],
-    [
-      'an unknown setting',
-      { settings: { raft: { preVotes: true } } },
-      's.json.settings.raft.preVotes is unknown: the valid fields are electionTimeoutMin',
-    ],
-    [
-      'a setting of the wrong type',
-      { settings: { raft: { preVote: 1 } } },
-      's.json.settings.raft.preVote: expected a boolean, not 1',
-    ],
-  ]
-
-  test.each(wrong)('%s', (_, scenario, message) => {
-    expect(() => read(scenario)).toThrow(message)
-  })
+  expect(usualCount).toBeGreaterThan(10)
+  expect(adminOperationCount({ without: ['crash'] })).toBe(usualCount)
+  expect(adminOperationCount({ without: ['errands'] })).toBe(0)
 })

@@ -1,18 +1,8 @@
 import type { Fault, Plan, SwarmOptions } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import { faultsOn, faultTypes } from './fault-shapes.ts'
-import {
-  integer,
-  isObject,
-  shapeFromSample,
-  list,
-  mismatch,
-  number,
-  object,
-  oneOf,
-  parse,
-  readJson,
-} from './json-shape.ts'
+import { integer, isObject, list, mismatch, number, object, oneOf, parse, readJson } from './json-shape.ts'
+import { shapeFromSample } from './settings-shape.ts'
 import { dayMs } from './plan-shape.ts'
 import type { Protocol } from './protocols.ts'
 
@@ -35,7 +25,9 @@ export interface Scenario {
   readonly settings?: unknown
 }
 
+/** Nodes are named by the letters a to z. */
 const nodesMax = 26
+
 /**
  * What `without` can leave out. Besides the types of faults, these are `errands` (admin operations), `bottlenecks`
  * (slow links and disks) and `strikes` (faults that are aimed at a moment, such as an election).

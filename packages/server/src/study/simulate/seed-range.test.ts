@@ -12,14 +12,13 @@ test.each<SimulateOptions>([{}, { jobs: 64 }, { verbose: true }, { quiet: true }
   },
 )
 
-// The first three commands ask for JSON or name a file. The last two name no built-in protocol.
-test.each<[string, SimulateOptions]>([
-  ['pbft', { json: true }],
-  ['raft', { scenario: 'calm.json' }],
-  ['failure-detectors', { svg: 'quality.svg' }],
-  ['./raft.ts', {}],
-  ['server', {}],
-])('%s with %j runs seeds 1 to 100, as in earlier releases', (argument, options) => {
+test.each<{ why: string; argument: string; options: SimulateOptions }>([
+  { why: 'asks for JSON', argument: 'pbft', options: { json: true } },
+  { why: 'reads a scenario', argument: 'raft', options: { scenario: 'calm.json' } },
+  { why: 'writes a plot', argument: 'failure-detectors', options: { svg: 'quality.svg' } },
+  { why: "tests a user's protocol", argument: './raft.ts', options: {} },
+  { why: 'tests the server', argument: 'server', options: {} },
+])('a command that $why runs seeds 1 to 100, as in earlier releases', ({ argument, options }) => {
   expect(seedRangeOf(argument, options)).toEqual({ first: 1, seeds: 100 })
 })
 

@@ -42,6 +42,7 @@ export function serveServer(beats: Int32Array): void {
 
   parentPort?.on('message', (task: ServerTask) => {
     // A rejection is left unhandled on purpose. It ends the thread, and the parent reports that with the seed.
+    // The empty list says that no buffers are transferred with the message.
     void simulateSeed(task).then((run) => parentPort?.postMessage(run, []))
   })
 }

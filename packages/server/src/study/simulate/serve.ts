@@ -1,6 +1,7 @@
 import { parentPort } from 'node:worker_threads'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
-import type { Protocol, TimelineEntry } from './protocols.ts'
+import type { Protocol } from './protocols.ts'
+import type { TimelineEntry } from './timeline-recording.ts'
 import { planOf } from './scenario.ts'
 import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
 

@@ -109,5 +109,7 @@ function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, 
   printLine(`server: ${totals.text}`)
   for (const [what, count] of checks) printLine(`${grouped(count).padStart(12)}  ${what}`)
   for (const line of totals.inForce.lines()) printLine(line)
-  printLine(`\n${violation?.report ?? `No violation in ${counted(seeds, 'run')}.`}`)
+
+  const verdict = violation?.report ?? `No violation in ${counted(seeds, 'run')}.`
+  printLine(`\n${verdict}`)
 }

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import { Coverage } from './coverage.ts'
-import { savedFailureText, type SavedFailure } from './finding.ts'
+import { savedFailureText } from './finding-text.ts'
+import type { SavedFailure } from './finding.ts'
 import { protocolNamed } from './protocols.ts'
 import { planOf } from './scenario.ts'
-import { overlapWarning, summaryJson, summaryText } from './summary.ts'
+import { summaryJson } from './summary-json.ts'
+import { overlapWarning, summaryText } from './summary.ts'
 
 // Goal: the output of `synod simulate` says when a result is weaker than it looks: if the faults came while the
 // protocol had nothing to do, or if shrinking, which removes events from a failed run, stopped early.
@@ -50,10 +52,14 @@ test('the warning for a built-in protocol gives no advice on describing it', () 
 })
 
 test.each([
-  [{}, /in 3 runs and 57.0 s\.\n/],
-  [{ stoppedBy: 'time limit' }, /57.0 s\. Shrinking reached its work limit, so a smaller run may also fail\.\n/],
-  [{ stoppedBy: 'interruption' }, /57.0 s\. Shrinking was interrupted, /],
-] as const)('a shrunk run says whether shrinking had finished: %o', (stopped, text) => {
+  { stopped: {}, text: /in 3 runs and 57.0 s\.\n/ },
+  {
+    // `time limit` is the name that `--json` has for the work limit.
+    stopped: { stoppedBy: 'time limit' },
+    text: /57.0 s\. Shrinking reached its work limit, so a smaller run may also fail\.\n/,
+  },
+  { stopped: { stoppedBy: 'interruption' }, text: /57.0 s\. Shrinking was interrupted, / },
+] as const)('a shrunk run says whether shrinking had finished: $stopped', ({ stopped, text }) => {
   const saved: SavedFailure = {
     plan,
     trace: '',

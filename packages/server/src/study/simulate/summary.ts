@@ -1,22 +1,13 @@
 import { counted, grouped } from 'synod/internal/simulator'
-import { table } from '../../terminal/output.ts'
-import { goalText } from '../goal-text.ts'
-import { checkText } from './check-text.ts'
 import type { Coverage } from './coverage.ts'
-import { faultMeaning } from './fault-text.ts'
 import { median, rough } from './numbers.ts'
+import { checksTable, faultsTable, goalsTable } from './summary-tables.ts'
 
-// The detailed reports on a campaign of `synod simulate`, which runs a range of seeds: `--verbose`, `--json`, and the
-// progress line. overview.ts has the shorter default report.
+// The `--verbose` report on a campaign of `synod simulate`, which runs a range of seeds, and the campaign's progress
+// line. Both print the totals in `Coverage`. overview.ts has the shorter default report.
 //
-// All of them print the campaign's totals, which `Coverage` holds. The main terms are these:
-// - A coverage goal is something that should happen in some run, such as an election. The JSON calls it a situation.
-// - An admin operation is a request such as adding a member. The JSON calls it an errand.
-// - `fired` counts how often a fault took effect, and `silentRuns` the runs in which it was planned but had no effect.
-// - The liveness check measures how long the nodes take to make progress after the faults end (`recoveryTimes`).
-// - `overlap.overlapped` counts the runs in which a fault hit while the protocol was at work. `overlap.measured` counts
-//   all runs for which that was measured.
-// - `figures` are the protocol's own measurements, such as a failure detector's detection time.
+// `overlap` counts the runs in which a fault hit while the protocol was at work, out of those in which that was
+// measured. `recoveryTimes` say how long the nodes took to make progress after the faults had ended.
 
 /** The facts about a campaign that `Coverage` does not hold. */
 export interface CampaignInfo {
@@ -26,42 +17,6 @@ export interface CampaignInfo {
   readonly threads: number
   readonly seconds: number
   readonly interrupted: boolean
-}
-
-/** The coverage of a campaign as JSON. Times have the unit in their names. */
-export function summaryJson(
-  coverage: Coverage,
-  { protocol, first, threads, seconds, interrupted }: CampaignInfo,
-): object {
-  return {
-    protocol,
-    interrupted,
-    seeds: { run: coverage.seeds, first, last: coverage.lastSeed ?? null },
-    underWay: coverage.inProgress.map(({ seed }) => seed),
-    threads,
-    seconds: Math.round(seconds * 10) / 10,
-    simulatedHours: toSixDecimals(coverage.hours),
-    hoursPerSecond: toSixDecimals(coverage.hours / seconds),
-    events: coverage.events,
-    operations: coverage.operations,
-    errands: coverage.adminOperations,
-    faults: Object.fromEntries(sortedByName(coverage.faults)),
-    withoutEffect: withoutEffect(coverage),
-    ...(coverage.overlap.measured === 0 ? {} : { faultOverlap: coverage.overlap }),
-    situations: Object.fromEntries(coverage.runsByGoal),
-    unreached: unreached(coverage),
-    ...coverage.checks.json(),
-    ...(coverage.figures.isEmpty ? {} : { figures: coverage.figures.json() }),
-    liveness: {
-      runs: coverage.recoveryTimes.length,
-      medianMs: median(coverage.recoveryTimes) ?? null,
-      worstMs: coverage.recoveryTimes.length === 0 ? null : Math.max(...coverage.recoveryTimes),
-    },
-  }
-}
-
-function toSixDecimals(value: number): number {
-  return Math.round(value * 1e6) / 1e6
 }
 
 /** The coverage of a campaign as text, for `--verbose`. */
@@ -135,58 +90,8 @@ function milliseconds(value: number): string {
   return `${grouped(Math.ceil(value))} ms`
 }
 
-function faultsTable(coverage: Coverage): string {
-  if (coverage.faults.size === 0) return '\nNo faults or admin operations were planned.\n'
-
-  const rows = sortedByName(coverage.faults).map(([name, { runs, fired, silentRuns }]) => [
-    name,
-    grouped(runs),
-    grouped(fired),
-    silentRuns === 0 ? '' : grouped(silentRuns),
-    faultMeaning(name) ?? '',
-  ])
-  const head = ['Fault or admin operation', 'Runs', 'Took effect', 'Runs without effect', 'Meaning']
-
-  const never = withoutEffect(coverage)
-  const remark = never.length === 0 ? '' : `Planned, but never took effect: ${never.join(', ')}\n`
-  return `\n${table([head, ...rows])}\n${remark}`
-}
-
-function checksTable({ checks }: Coverage): string {
-  const counts = Object.entries(checks.json().checksInForce)
-  const heading = `Checks (${checks.tested.length} of ${counts.length} were in force, so that they could have failed)`
-  return runsTable(heading, counts, checkText)
-}
-
-function goalsTable({ runsByGoal, goalsReached }: Coverage): string {
-  return runsTable(`Coverage goals (${goalsReached} of ${runsByGoal.size} reached)`, [...runsByGoal], goalText)
-}
-
-/** A table that shows, for each check or goal, the number of runs that exercised it. */
-function runsTable(
-  heading: string,
-  counts: readonly (readonly [name: string, runs: number])[],
-  describe: (name: string) => string,
-): string {
-  if (counts.length === 0) return ''
-
-  const rows = counts.map(([name, runs]) => [runs === 0 ? 'never' : grouped(runs), describe(name)])
-  return `\n${table([['Runs', heading], ...rows])}\n`
-}
-
-/** The faults and admin operations that were planned, but took effect in no run. */
-function withoutEffect({ faults }: Coverage): string[] {
-  return sortedByName(faults).flatMap(([name, { fired, silentRuns }]) => (fired === 0 && silentRuns > 0 ? [name] : []))
-}
-
-/** The coverage goals that no run has reached. */
-function unreached({ runsByGoal }: Coverage): string[] {
-  return [...runsByGoal].flatMap(([name, runs]) => (runs === 0 ? [name] : []))
-}
-
-function sortedByName<Item>(items: ReadonlyMap<string, Item>): [string, Item][] {
-  return [...items].toSorted(([a], [b]) => (a < b ? -1 : 1))
-}
+/** The progress line names a run that has taken longer than this. */
+const slowRunSeconds = 10
 
 /** The progress of a campaign, in a line. */
 export function progressText(coverage: Coverage): string {
@@ -200,7 +105,7 @@ export function progressText(coverage: Coverage): string {
   ]
 
   // Name a run that is taking unusually long, so that the user can tell which seed holds up the campaign.
-  if (longestRun !== undefined && longestRun.seconds > 10)
+  if (longestRun !== undefined && longestRun.seconds > slowRunSeconds)
     parts.push(`seed ${longestRun.seed} for ${Math.round(longestRun.seconds)} s`)
   return parts.join(' · ')
 }

@@ -1,5 +1,5 @@
 import type { Outcome, Plan, Violation } from 'synod/internal/simulator'
-import type { TimelineEntry } from './protocols.ts'
+import type { TimelineEntry } from './timeline-recording.ts'
 import type { Scenario } from './scenario.ts'
 
 // The messages between the main thread of `synod simulate` (thread.ts) and its worker threads (serve.ts).

@@ -31,7 +31,8 @@ test('a thread that produces events may run longer than the timeout', async () =
   const wantsReply = 1
   const signals = new Int32Array(new SharedArrayBuffer(8))
   const thread = threadOf(
-    `while (Atomics.load(signals, ${wantsReply}) === 0) if (Atomics.load(signals, ${wantsBeat}) === 1) {
+    `while (Atomics.load(signals, ${wantsReply}) === 0) {
+       if (Atomics.load(signals, ${wantsBeat}) === 0) continue
        Atomics.add(beats, 0, 1)
        Atomics.store(signals, ${wantsBeat}, 0)
        Atomics.notify(signals, ${wantsBeat})
@@ -45,8 +46,9 @@ test('a thread that produces events may run longer than the timeout', async () =
   // Let three timeouts pass, with a heartbeat in each half of one.
   for (let waited = 0; waited < 3 * timeout; waited += timeout / 2) {
     Atomics.store(signals, wantsBeat, 1)
-    // A thread that was terminated too early would never reset the signal.
-    await Promise.race([Atomics.waitAsync(signals, wantsBeat, 1).value, reply])
+    const beatIsDone = Atomics.waitAsync(signals, wantsBeat, 1).value
+    // A thread that was terminated too early would never reset the flag. `reply` then rejects, and ends the wait.
+    await Promise.race([beatIsDone, reply])
     vi.advanceTimersByTime(timeout / 2)
   }
 
@@ -55,7 +57,8 @@ test('a thread that produces events may run longer than the timeout', async () =
 })
 
 test('a thread without events is reported as hung', async () => {
-  const run = threadOf('').run(seed, withTimeline)
+  const doNothing = ''
+  const run = threadOf(doNothing).run(seed, withTimeline)
 
   vi.advanceTimersByTime(timeout)
 

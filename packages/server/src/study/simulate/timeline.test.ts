@@ -7,12 +7,13 @@ import { headingText } from './timeline.ts'
 
 /** The heading of a run in which the disks and links of later nodes are slower by 1 ms each. */
 function heading(nodes: readonly string[]): string {
-  const bottlenecks = nodes.flatMap((node, i): Bottleneck[] => [
-    { type: 'sync', node, time: i + 1 },
-    ...nodes
-      .slice(0, i)
-      .map((other): Bottleneck => ({ type: 'link', between: [other, node], roundTrip: i, megabits: 100 })),
-  ])
+  const bottlenecks: Bottleneck[] = []
+  for (const [i, node] of nodes.entries()) {
+    bottlenecks.push({ type: 'sync', node, time: i + 1 })
+    for (const earlier of nodes.slice(0, i))
+      bottlenecks.push({ type: 'link', between: [earlier, node], roundTrip: i, megabits: 100 })
+  }
+
   const latency = { kind: 'uniform', min: 1, max: 1 } as const
   return headingText({ nodes, duration: 1000, seed: 1, latency, syncTime: latency, settings: null, bottlenecks })
 }

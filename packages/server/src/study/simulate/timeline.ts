@@ -12,7 +12,8 @@ import {
   valueText,
 } from 'synod/internal/simulator'
 import type { Bottleneck, Plan } from 'synod/internal/simulator'
-import type { Protocol, TimelineEntry } from './protocols.ts'
+import type { Protocol } from './protocols.ts'
+import type { TimelineEntry } from './timeline-recording.ts'
 import type { Result } from './tasks.ts'
 
 // Describes one run of `synod simulate` for people: its setup, its events, and how it ended.
@@ -29,7 +30,7 @@ const listedEventsMax = 200
 /** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
 const listedBottlenecksMax = 12
 
-/** The heading of a run: its nodes, network and disk speeds, and settings. */
+/** The heading of a run: its nodes, network and disk speeds, and settings. Each line is indented. */
 export function headingText(
   plan: Pick<
     Plan,

@@ -1,7 +1,8 @@
 import { createHash, generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { isIPv4, isIPv6, SocketAddress } from 'node:net'
-import { bits, boolean, implicit, integer, objectId, octets, sequence, set, tagged, time, utf8 } from './der.ts'
+import { encodeHost, encodeUri } from './alternative-names.ts'
+import { bits, boolean, implicit, integer, objectId, octets, sequence, tagged, time } from './der.ts'
+import { distinguishedName, subjectText } from './subject.ts'
 
 // Creates X.509 certificates (RFC 5280) for `synod certificates create` and `--auto-tls`. Node.js can read certificates
 // but not create them, so they are encoded here with der.ts. `spki` is a public key as a SubjectPublicKeyInfo in DER.
@@ -38,8 +39,6 @@ export interface Authority {
 }
 
 const oid = {
-  commonName: '2.5.4.3',
-  organization: '2.5.4.10',
   ecdsaWithSha256: '1.2.840.10045.4.3.2',
   subjectKeyId: '2.5.29.14',
   keyUsage: '2.5.29.15',
@@ -48,9 +47,6 @@ const oid = {
   authorityKeyId: '2.5.29.35',
   extendedKeyUsage: '2.5.29.37',
 } as const
-
-/** The tags that tell the kinds of subject alternative names apart. */
-const nameTags = { dnsName: 2, uri: 6, ipAddress: 7 } as const
 
 const signatureAlgorithm = sequence(objectId(oid.ecdsaWithSha256))
 
@@ -75,8 +71,7 @@ export function createAuthority(commonName: string, from: Date, to: Date): Issue
 export function issue(request: CertificateRequest, authority: Authority): Issued {
   const { publicKey, privateKey } = newKeys()
   const spki = publicKey.export({ type: 'spki', format: 'der' })
-  const uriNames = request.uris.map((uri) => implicit(nameTags.uri, Buffer.from(uri, 'latin1')))
-  const names = [...request.hosts.map(hostName), ...uriNames]
+  const names = [...request.hosts.map(encodeHost), ...request.uris.map(encodeUri)]
 
   const extensions = [
     // Empty constraints mean that this is not a CA.
@@ -95,22 +90,6 @@ export function issue(request: CertificateRequest, authority: Authority): Issued
   const issuer = distinguishedName(subjectText(authority.certificate.subject))
   const subject = distinguishedName(commonName)
   return toPem(privateKey, signCertificate({ issuer, subject, from, to, spki, extensions }, authority.key))
-}
-
-/**
- * The form in which Node.js returns a subject or an issuer. For an empty one (RFC 5280 §4.1.2.6) it returns undefined,
- * although its types say otherwise.
- */
-type Subject = string | undefined
-
-/** Returns undefined if there is no common name. Many certificates have only subject alternative names. */
-export function commonNameOf(subject: Subject): string | undefined {
-  return /^CN=(.*)$/m.exec(subject ?? '')?.[1]
-}
-
-/** The subject in readable form. */
-export function subjectText(subject: Subject): string {
-  return commonNameOf(subject) ?? subject?.replaceAll('\n', ', ') ?? '-'
 }
 
 interface ToBeSigned {
@@ -143,7 +122,8 @@ function signCertificate({ issuer, subject, from, to, spki, extensions }: ToBeSi
  * A random serial number of 127 bits that is never 0. At least 64 random bits are required (CA/Browser Forum, §7.1).
  */
 function serialNumber(): bigint {
-  return (BigInt(`0x${randomBytes(16).toString('hex')}`) >> 1n) | 1n
+  const random128Bits = BigInt(`0x${randomBytes(16).toString('hex')}`)
+  return (random128Bits >> 1n) | 1n
 }
 
 function newKeys(): { readonly publicKey: KeyObject; readonly privateKey: KeyObject } {
@@ -159,42 +139,10 @@ function toPem(key: KeyObject, certificate: Uint8Array): Issued {
   }
 }
 
-/** Encodes the name "O=Synod, CN=commonName". */
-function distinguishedName(commonName: string): Uint8Array {
-  const part = (id: string, text: string): Uint8Array => set(sequence(objectId(id), utf8(text)))
-  return sequence(part(oid.organization, 'Synod'), part(oid.commonName, commonName))
-}
-
 /** Software that does not understand a critical extension must reject the certificate. It may ignore the others. */
 function extension(id: string, content: Uint8Array, critical?: 'critical'): Uint8Array {
   const criticality = critical === undefined ? [] : [boolean(true)]
   return sequence(objectId(id), ...criticality, octets(content))
-}
-
-/** Encodes a host as a subject alternative name: an IP address as its bytes, and a DNS name as text. */
-function hostName(host: string): Uint8Array {
-  if (isIPv4(host)) return implicit(nameTags.ipAddress, Uint8Array.from(host.split('.').map(Number)))
-  if (isIPv6(host)) return implicit(nameTags.ipAddress, ipv6Bytes(host))
-  return implicit(nameTags.dnsName, Buffer.from(host, 'latin1'))
-}
-
-/** Converts an IPv6 address to its 16 bytes. */
-function ipv6Bytes(text: string): Uint8Array {
-  const { address } = new SocketAddress({ address: text, family: 'ipv6' })
-
-  // An address may end with an IPv4 address. Write that as two groups: ::ffff:1.2.3.4 becomes ::ffff:102:304.
-  const hexadecimal = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, ...parts: string[]) => {
-    const [a = 0, b = 0, c = 0, d = 0] = parts.slice(0, 4).map(Number)
-    return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`
-  })
-
-  // `::` stands for as many groups of zeros as it takes to make eight groups.
-  const [head = '', tail = ''] = hexadecimal.split('::')
-  const groupsIn = (part: string): string[] => (part === '' ? [] : part.split(':'))
-  const leading = groupsIn(head)
-  const trailing = groupsIn(tail)
-  const zeros = Array.from({ length: 8 - leading.length - trailing.length }, () => '0')
-  return Buffer.from([...leading, ...zeros, ...trailing].map((group) => group.padStart(4, '0')).join(''), 'hex')
 }
 
 /** The usual SHA-1 of the public key's bits (RFC 5280 §4.2.1.2). It is only an identifier, so SHA-1 is safe here. */

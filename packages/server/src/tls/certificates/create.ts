@@ -1,9 +1,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
-import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { memberUri } from 'synod/internal/runtime'
-import { checkName } from '../../config/initial-members.ts'
 import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
 import { createAuthority, issue, type Authority } from './certificate.ts'
 import { CertificateFolder } from './folder.ts'
@@ -77,6 +75,7 @@ export function createCertificates(order: CertificateOrder): CreatedCertificates
     folder.writeFor('clients', name, { client: issue(client, authority) })
   }
 
+  // Every member also gets a key for PBFT, because this command does not know which engine the cluster will use.
   createSigningKeys(folder)
   return {
     folder,
@@ -158,35 +157,4 @@ function createAuthorityIn(folder: CertificateFolder, from: Date, to: Date): Aut
   const made = folder.readAuthority()
   if (made === undefined) throw new CommandError(`${folder.authorityFile} disappeared after it was created`)
   return made
-}
-
-/** Reads `a=10.0.0.1,b=b.example,b=10.0.0.2`: a member is named once for each of its hosts. */
-export function parseMembers(text: string): ReadonlyMap<string, readonly string[]> {
-  const members = new Map<string, string[]>()
-  for (const part of text.split(',')) {
-    const equals = part.indexOf('=')
-    if (equals <= 0) throw new UsageError(`--members: ${JSON.stringify(part)}: expected name=host, separated by commas`)
-
-    const name = part.slice(0, equals).trim()
-    const hostText = part.slice(equals + 1)
-    const host = hostText.trim().toLowerCase()
-    checkName(name, '--members')
-    checkHost(host)
-    members.set(name, [...(members.get(name) ?? []), host])
-  }
-  return members
-}
-
-function checkHost(host: string): void {
-  if (isIP(host) !== 0) return
-  // A DNS name has labels of 1 to 63 characters, separated by dots. No label begins or ends with a hyphen.
-  const isName =
-    host.length <= 253 &&
-    /^(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/.test(host)
-  // A name that ends with a number is a mistyped IP address.
-  const endsWithNumber = /(?:^|\.)\d+$/.test(host)
-  if (isName && !endsWithNumber) return
-  throw new UsageError(
-    `--members: ${JSON.stringify(host)}: expected a host name or IP address, without scheme and port, such as 10.0.0.1`,
-  )
 }

@@ -12,7 +12,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { join } from 'node:path'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { isOpenToOthers } from '../../base/file-modes.ts'
-import { commonNameOf, type Authority, type Issued } from './certificate.ts'
+import type { Authority, Issued } from './certificate.ts'
+import { commonNameOf } from './subject.ts'
 
 /** The owners of certificates. */
 export type Kind = 'members' | 'clients'

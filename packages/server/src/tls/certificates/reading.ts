@@ -4,6 +4,7 @@ import { purposeIds, type Purpose } from './certificate.ts'
 
 const dayMs = 86_400_000
 
+/** Far above any real file. The limit keeps a wrong path, such as /dev/zero, from exhausting the memory. */
 export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
 
 /**
@@ -40,13 +41,11 @@ export function pemOf(bytes: Uint8Array): string {
 
 /** Tries to read DER as a certificate, and then in each format of private keys. Returns undefined if all fail. */
 function pemOfDer(der: Buffer): string | undefined {
-  const readers = [
-    () => new X509Certificate(der).toString(),
-    ...(['pkcs8', 'sec1', 'pkcs1'] as const).map(
-      (type) => () => createPrivateKey({ key: der, format: 'der', type }).export({ type: 'pkcs8', format: 'pem' }),
-    ),
-  ]
-  for (const read of readers) {
+  const readCertificate = (): string => new X509Certificate(der).toString()
+  const readKey = (type: 'pkcs8' | 'sec1' | 'pkcs1'): string =>
+    createPrivateKey({ key: der, format: 'der', type }).export({ type: 'pkcs8', format: 'pem' })
+
+  for (const read of [readCertificate, () => readKey('pkcs8'), () => readKey('sec1'), () => readKey('pkcs1')]) {
     try {
       return read()
     } catch {

@@ -19,7 +19,8 @@ import { pemOf } from './reading.ts'
  */
 export function createSigningKeys(folder: CertificateFolder): void {
   const names = folder.existing('members')
-  const lines = names.map((name) => {
+  const lines: string[] = []
+  for (const name of names) {
     const file = join(folder.place('members', name), signingKeyName)
     if (!existsSync(file)) {
       const { privateKey } = generateKeyPairSync('ed25519')
@@ -27,8 +28,8 @@ export function createSigningKeys(folder: CertificateFolder): void {
     }
 
     const spki = createPublicKey(readFileSync(file)).export({ type: 'spki', format: 'der' })
-    return `${name} ${spki.toString('base64')}\n`
-  })
+    lines.push(`${name} ${spki.toString('base64')}\n`)
+  }
 
   for (const name of names) folder.writeFile('members', name, signersName, lines.join(''), 0o644)
 }
@@ -40,7 +41,9 @@ export function readSigningKey({ keyFile, signersFile, publicKeys }: SigningSett
 
   // An initial member's public key is listed under its ID. A member that was added later has an ID that is derived from
   // its public key, so for such a member the ID itself proves that the key is right.
-  if (publicKeys[self]?.equals(publicKey) === true || memberWithKey(signerText(publicKey)) === self) return key
+  if (publicKeys[self]?.equals(publicKey) === true) return key
+  if (memberWithKey(signerText(publicKey)) === self) return key
+
   throw new CommandError(
     `--signing-key-file ${keyFile} is not the key that --signers-file ${signersFile} names for this member`,
   )

@@ -1,0 +1,118 @@
+import type { X509Certificate } from 'node:crypto'
+import { faultModels } from 'synod/internal/assembly/names'
+import type { Logger } from 'synod/internal/core'
+import { isOf, memberNamesIn } from 'synod/internal/runtime'
+import { purposesOf } from './certificates/reading.ts'
+import { CommandError } from '../base/exit.ts'
+import type { ServerConfig } from '../config/server-config.ts'
+import { peerHosts } from './advertised-hosts.ts'
+import { Credentials } from './credentials.ts'
+import { hostCheck, type CertificateCheck } from './name-checks.ts'
+
+// Opens the certificates for connections between members, and decides how another member's certificate must identify
+// it, so that an application cannot connect as a member.
+
+/** The loaded certificates for connections between members, and the rules for accepting another member's. */
+interface PeerCredentials {
+  /**
+   * The certificate of the peer port, which also serves for outgoing connections unless `outgoing` is set. Undefined if
+   * the peer port has no certificate file.
+   */
+  readonly peers: Credentials | undefined
+  /** The separate certificate for outgoing connections, if `--peer-client-cert-file` is given. */
+  readonly outgoing: Credentials | undefined
+  /** Whether a certificate must contain its member's name. Otherwise, the member's host is enough. */
+  readonly needsName: boolean
+  /**
+   * Whether a certificate without a name may be valid only for servers or only for clients. Otherwise it needs both.
+   */
+  readonly acceptsOneUsage: boolean
+}
+
+/** Reads the certificates for connections between members, and checks that no client could pass for a member. */
+export function openPeerCredentials(
+  config: ServerConfig,
+  clients: Credentials | undefined,
+  log: Logger,
+  isRestart: boolean,
+): PeerCredentials {
+  const settings = config.tls.peers
+
+  // A peer certificate identifies its member either by name or by host. A Byzantine engine always requires names. Other
+  // engines require them if this member's own certificate has a name at startup. That is known only once it is read, so
+  // `needsName` may turn true below. `checkCertificate` reads the variable each time it runs, also at later reloads.
+  let needsName = faultModels[config.engine].isByzantine
+  const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
+
+  // A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. A member acts as
+  // both toward its peers, so its certificate needs both usages, unless there is a separate one for outgoing
+  // connections.
+  const outgoingSettings = settings?.outgoing && { ...settings, ...settings.outgoing }
+  const usages = outgoingSettings ? (['server'] as const) : (['server', 'client'] as const)
+  const peers = settings && new Credentials(settings, usages, checkCertificate, log, isRestart)
+  needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
+  const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
+
+  // An application's certificate must not let it connect as a member. If certificates have no member names, the only
+  // difference is that a member's has both usages. So even separate certificates then need both, unless the peer port
+  // keeps applications out in another way. `outgoing` has the same CA and allowed names as that port.
+  const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
+  if (!needsName && !acceptsOneUsage) {
+    mustHaveBothUsages(peers)
+    mustHaveBothUsages(outgoing)
+  }
+
+  return { peers, outgoing, needsName, acceptsOneUsage }
+}
+
+/**
+ * Whether the peer port refuses clients' certificates whatever their extended key usage: because clients have a
+ * separate CA, or because the port accepts only certain common names.
+ */
+function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined): boolean {
+  const clientCas = clients?.authorities ?? []
+
+  // Whether a certificate from `clientCa` might also be trusted through `peerCa`.
+  const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
+    const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
+    if (isSameOrIssuedByPeerCa) return true
+
+    // The clients' CA could still descend from the peers' CA through other CAs. It does not if the two are siblings
+    // with the same issuer. Otherwise look for its issuer in the clients' CA file. An issuer in the file gets this same
+    // check, but one that is missing could lead anywhere.
+    const isIssuerInFile = clientCas.some(({ subject }) => subject === clientCa.issuer)
+    return clientCa.issuer !== peerCa.issuer && !isIssuerInFile
+  }
+
+  const isShared = peerSide.authorities.some((peerCa) => clientCas.some((clientCa) => mayOverlap(peerCa, clientCa)))
+  return !isShared || peerSide.settings.allowedNames !== undefined
+}
+
+/** Throws unless the certificate is valid for servers and clients. One that lists no usages is valid for both. */
+function mustHaveBothUsages(credentials: Credentials | undefined): void {
+  const usages = credentials && purposesOf(credentials.certificate)
+  if (credentials === undefined || usages === undefined) return
+  if (usages.includes('server') && usages.includes('client')) return
+  const { flag, path } = credentials.settings.certificate
+  throw new CommandError(
+    `${flag} ${path} lacks serverAuth or clientAuth, and clients may have the same CA as peers, so a client could pass for ` +
+      'a member: use a separate peer CA, or set --peer-cert-allowed-cn',
+  )
+}
+
+/**
+ * Returns a check that the other members would accept this member's certificate. It must be valid for the hosts to
+ * which they connect. It must also have this member's name, although without `needsName` it may have no name at all.
+ */
+function peerCertificateCheck(config: ServerConfig, needsName: boolean): CertificateCheck {
+  const { name } = config
+  const checkHosts = hostCheck(peerHosts(config))
+  return (certificate) => {
+    const named = memberNamesIn(certificate)
+    const isAcceptablyUnnamed = named.length === 0 && !needsName
+    if (named.includes(name) || isAcceptablyUnnamed) return checkHosts(certificate)
+
+    const found = named.length === 0 ? 'names no member' : `belongs to member ${named.join(' and ')}`
+    return `${found}, but --name is ${name}: \`synod certificates create\` creates a certificate with the member's name`
+  }
+}
