@@ -4,6 +4,7 @@ import { CommandError } from '../../base/exit.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { attempt } from './attempt.ts'
 import { claimInitialMember, readRecord, recordName } from './bootstrap-record.ts'
+import type { BootstrapRecord } from './bootstrap-record.ts'
 import type { Pod, PodMembership } from './pod.ts'
 import { finishRestore } from './staged-restore.ts'
 import type { Volume } from './volume.ts'
@@ -18,6 +19,8 @@ import type { Volume } from './volume.ts'
 //   so a membership that it returns is called "confirmed".
 // - `pod.startOptions(ordinals)` returns the settings for a member whose peers are those pods. A member with data knows
 //   its peers already, so the list may then be empty.
+
+const emptyRecord: BootstrapRecord = { replaced: [], restore: undefined }
 
 /** How many times the other pods are asked for a quorum before a new cluster is forced. */
 const quorumCheckRounds = 10
@@ -45,7 +48,7 @@ async function tryToPrepare(pod: Pod, volume: Volume, log: Logger): Promise<Star
   // A member with data must be able to start while Kubernetes is unreachable, because the quorum may be waiting for it.
   // So a record that cannot be read counts as empty.
   const record = await attempt(readRecord(pod))
-  const { replaced = [], restore } = record instanceof CommandError ? {} : record
+  const { replaced, restore } = record instanceof CommandError ? emptyRecord : record
   // If the backup for that restore waits on this pod's volume, create the new cluster's data from it.
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
 

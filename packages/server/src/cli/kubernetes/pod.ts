@@ -46,7 +46,8 @@ export function firstOrdinals(count: number): number[] {
 }
 
 function checkUrlTemplate(flag: string, url: string): void {
-  if (url.split(placeholder).length !== 2)
+  const placeholderCount = url.split(placeholder).length - 1
+  if (placeholderCount !== 1)
     throw new UsageError(`${flag} ${url}: expected a URL with ${placeholder} in place of the pod's ordinal`)
 
   // A member is matched to its pod by comparing URLs as text, so the template must be in the form that members report.
@@ -67,6 +68,7 @@ export class Pod {
 
   /** Throws a `UsageError` that names the flag. */
   constructor(options: PodOptions) {
+    // A pod's name is that of its StatefulSet, a dash, and its ordinal.
     const [, statefulSet, ordinal] = /^(.+)-(0|[1-9]\d*)$/.exec(options.name) ?? []
     if (statefulSet === undefined)
       throw new UsageError(`--name ${options.name}: expected the name of a StatefulSet's pod, such as synod-0`)

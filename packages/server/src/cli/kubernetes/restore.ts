@@ -105,7 +105,8 @@ interface StagedSnapshot {
  */
 async function stageSnapshot(file: string, pod: Pod, volume: Volume, cluster: string): Promise<StagedSnapshot> {
   const configMap = `${pod.statefulSet}-users`
-  const users = parseUsers((await pod.api.configMap(configMap))['users'] ?? '', `ConfigMap ${configMap}`)
+  const { users: usersJson = '' } = await pod.api.configMap(configMap)
+  const users = parseUsers(usersJson, `ConfigMap ${configMap}`)
 
   // A snapshot is read from a file, so standard input (`-`) is first saved in one.
   const standardInputCopy = join(stagingFolder(volume), 'standard-input.db')
@@ -118,7 +119,8 @@ async function stageSnapshot(file: string, pod: Pod, volume: Volume, cluster: st
 
   // The revision is bumped later, when the pod creates the cluster.
   const asSaved = { skipHashCheck: false, bumpRevision: 0, markCompacted: false }
-  const { store } = (await readSnapshot(file === '-' ? standardInputCopy : file, asSaved)).machine
+  const { machine } = await readSnapshot(file === '-' ? standardInputCopy : file, asSaved)
+  const { store } = machine
   rmSync(standardInputCopy, { force: true })
   imposeUsers(store.users, users)
   const bytes = writeSnapshot(store, stagedSnapshot(volume, cluster))

@@ -4,6 +4,7 @@ import { Code, GrpcError } from 'synod/internal/grpc'
 import { putOf, Store } from 'synod/internal/store'
 import type { StoreError } from 'synod/internal/store'
 import { ProtoReader, ProtoWriter, readRange, readTxn } from 'synod/internal/wire'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import { agreedPut } from './agreed-put.ts'
 import type { Client } from '../client.ts'
 
@@ -13,8 +14,6 @@ import type { Client } from '../client.ts'
 
 const timeoutMs = 1000
 const mayHaveBeenSent = true
-/** The gRPC status with which the fake endpoints refuse a request. */
-const outOfRangeCode = 11
 
 interface Applied {
   readonly revision: number
@@ -27,13 +26,15 @@ type Behavior = (apply: () => Applied, store: Store) => Applied
 const key = encodeUtf8('k')
 const write = (store: Store, value: string): void => void store.apply(putOf(key, encodeUtf8(value)))
 
+/** Turns an error of the store into a gRPC error, whose trailer says that the request was not applied. */
+function throwIfRejected<Result extends object>(result: Result | StoreError): Result {
+  if (!('code' in result)) return result
+  throw new GrpcError(grpcCodes.outOfRange, 'refused', mayHaveBeenSent, new Map([['synod-outcome', 'rejected']]))
+}
+
 /** A client whose four endpoints serve `store`. When m1 first gets a write, `behavior` handles it. */
 function clientOf(store: Store, behavior: Behavior): Client {
   const endpoints = ['m1', 'm2', 'm3', 'm4'].map((url) => ({ url }))
-  const checked = <Result extends object>(result: Result | StoreError): Result => {
-    if (!('code' in result)) return result
-    throw new GrpcError(outOfRangeCode, 'refused', mayHaveBeenSent, new Map([['synod-outcome', 'rejected']]))
-  }
   let hasMisbehaved = false
   const client = {
     endpoints,
@@ -45,10 +46,10 @@ function clientOf(store: Store, behavior: Behavior): Client {
       const { revision: newest } = store
       const memberId = BigInt(endpoints.indexOf(endpoint))
       if (path.endsWith('Range'))
-        return { header: { revision: newest, memberId }, ...checked(store.range(readRange(input))) }
+        return { header: { revision: newest, memberId }, ...throwIfRejected(store.range(readRange(input))) }
 
       const txn = readTxn(input)
-      const apply = (): Applied => checked(store.apply(txn)) as Applied
+      const apply = (): Applied => throwIfRejected(store.apply(txn)) as Applied
       const misbehaves = endpoint === endpoints[0] && !hasMisbehaved
       if (misbehaves) hasMisbehaved = true
       const result = misbehaves ? behavior(apply, store) : apply()
@@ -78,26 +79,26 @@ const otherClientWritesAfterwards: Behavior = (apply, store) => {
   return result
 }
 
-// Each row has a description, the first endpoint's behavior, and the key's value at the end. The put writes "v".
-test.each<[string, Behavior, string]>([
-  ['an honest member', (apply) => apply(), 'v'],
-  ['a member that says that it has written the key', () => ({ revision: 2, succeeded: true }), 'v'],
-  ['a member that claims a later revision than there is', () => ({ revision: 10 ** 9, succeeded: true }), 'v'],
-  ['a member that says that the key has changed', () => ({ revision: 2, succeeded: false }), 'v'],
-  ['a member that does not answer', timedOut, 'v'],
-  ['a member that writes the key and does not answer', appliesAndTimesOut, 'v'],
-  ['another client that is faster', otherClientWritesFirst, 'v'],
-  ['another client that writes the key at once afterwards', otherClientWritesAfterwards, 'other'],
-])('the write is applied exactly once with %s', async (_, behavior, finalValue) => {
+// The key is at revision 2 before the put, which writes "v". That is also its final value, unless a row says otherwise.
+test.each<{ who: string; behavior: Behavior; finalValue?: string }>([
+  { who: 'an honest member', behavior: (apply) => apply() },
+  { who: 'a member that only claims to have written', behavior: () => ({ revision: 2, succeeded: true }) },
+  { who: 'a member that invents a revision', behavior: () => ({ revision: 10 ** 9, succeeded: true }) },
+  { who: 'a member that claims a conflict', behavior: () => ({ revision: 2, succeeded: false }) },
+  { who: 'a member that does not respond', behavior: timedOut },
+  { who: 'a member that writes and times out', behavior: appliesAndTimesOut },
+  { who: 'another client that is faster', behavior: otherClientWritesFirst },
+  { who: 'another client that writes next', behavior: otherClientWritesAfterwards, finalValue: 'other' },
+])('the write is applied exactly once with $who', async ({ behavior, finalValue = 'v' }) => {
   const store = new Store()
   write(store, 'before')
 
   const put = await agreedPut(clientOf(store, behavior), putOf(key, encodeUtf8('v')), timeoutMs)
 
   expect(put).toMatchObject({ written: { value: encodeUtf8('v') }, agreeing: 4, asked: 4 })
+  // Decoding an empty message gives a request whose fields all have their defaults.
   const defaultRange = readRange(new ProtoReader(new Uint8Array()))
-  const now = store.range({ ...defaultRange, key })
-  expect(now).toMatchObject({ kvs: [{ value: encodeUtf8(finalValue) }] })
+  expect(store.range({ ...defaultRange, key })).toMatchObject({ kvs: [{ value: encodeUtf8(finalValue) }] })
   // No revision follows the put, except that of the other client's later write.
   expect(store.revision).toBe(put.written.modRevision + (finalValue === 'other' ? 1 : 0))
 })

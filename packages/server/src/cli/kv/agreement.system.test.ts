@@ -46,17 +46,24 @@ function clientOf(members: readonly Member[]): Client {
 
 const honest = { newest: 7, value: 'v' }
 
-// Each row has a description, the four members, and how many of them agree on the result.
-test.each<[string, readonly Member[], number]>([
-  ['all are honest', [honest, honest, honest, honest], 4],
-  ['one lies about the value', [honest, { newest: 7, value: 'lie' }, honest, honest], 3],
-  ['one invents a revision', [honest, { newest: 10 ** 9, value: 'lie' }, honest, honest], 3],
-  ['one claims the id of another', [{ newest: 1, value: 'lie', id: 2n }, honest, honest, honest], 3],
-  ['one member has two addresses', [{ ...honest, id: 2n }, honest, honest, honest], 3],
-  ['one lies about the revision alone', [{ newest: 1, value: 'v' }, honest, honest, honest], 4],
-  ['one is down', [honest, 'down', honest, honest], 3],
-  ['one says nothing', [honest, 'silent', honest, honest], 3],
-])('the honest result is returned if %s', async (_, members, agreeing) => {
+test.each<{ when: string; members: readonly Member[]; agreeing: number }>([
+  { when: 'all are honest', members: [honest, honest, honest, honest], agreeing: 4 },
+  { when: 'one lies about the value', members: [honest, { newest: 7, value: 'lie' }, honest, honest], agreeing: 3 },
+  { when: 'one invents a revision', members: [honest, { newest: 10 ** 9, value: 'lie' }, honest, honest], agreeing: 3 },
+  {
+    when: 'one claims the id of another',
+    members: [{ newest: 1, value: 'lie', id: 2n }, honest, honest, honest],
+    agreeing: 3,
+  },
+  { when: 'one member has two addresses', members: [{ ...honest, id: 2n }, honest, honest, honest], agreeing: 3 },
+  {
+    when: 'one lies about the revision alone',
+    members: [{ newest: 1, value: 'v' }, honest, honest, honest],
+    agreeing: 4,
+  },
+  { when: 'one is down', members: [honest, 'down', honest, honest], agreeing: 3 },
+  { when: 'one says nothing', members: [honest, 'silent', honest, honest], agreeing: 3 },
+])('the honest result is returned if $when', async ({ members, agreeing }) => {
   const { answer, ...agreement } = await agreedRange(clientOf(members), range(encodeUtf8('k')))
 
   expect(agreement).toEqual({ newest: 7, agreeing, asked: 4 })

@@ -14,7 +14,8 @@ const put = (key: string, value = 'v', lease = 0n): Operation => ({
   ...putOf(Buffer.from(key), Buffer.from(value)),
   lease,
 })
-const grant = (id: bigint, ttlSeconds = 900): Operation => ({ type: 'leaseGrant', id, ttlSeconds })
+const leaseId = 7n
+const grantLease = (ttlSeconds = 900): Operation => ({ type: 'leaseGrant', id: leaseId, ttlSeconds })
 
 /**
  * Starts a cluster of one node, whose cluster ID depends on `token`. Each step is a command line to run, or an
@@ -38,7 +39,7 @@ const addRoot = ['user add root:pw', 'user grant-role root root']
 const manyPuts = Array.from({ length: 250 }, (_, i) => put(`k${i}`))
 
 test('clusters with the same data match, and each has its own login', async () => {
-  const steps = [...manyPuts, grant(7n), put('leased', 'v', 7n), 'role add app', ...addRoot, 'auth enable']
+  const steps = [...manyPuts, grantLease(), put('leased', 'v', leaseId), 'role add app', ...addRoot, 'auth enable']
   const source = await nodeWith('a', steps)
   const destination = await nodeWith('b', steps)
 
@@ -52,20 +53,51 @@ test('clusters with the same data match, and each has its own login', async () =
   })
 })
 
-// Each row has the expected text, the source's steps and the destination's steps.
-test.each<[string, (string | Operation)[], (string | Operation)[]]>([
-  ['revision: 3 in the source, 1 in the destination', [put('a'), 'del a'], []],
-  ['key z: the values differ', [...manyPuts, put('z', '1')], [...manyPuts, put('z', '2')]],
-  ['key a: only in the source\nkey b: only in the destination', [put('a')], [put('b')]],
-  ['key a: (created 2, modified 2, version 1) in the source', [put('a'), put('b')], [put('b'), put('a')]],
-  ['lease 0000000000000007) in the source', [grant(7n), put('a', 'v', 7n)], [grant(7n), put('a')]],
-  ['lease 0000000000000007: TTL 900 s in the source, TTL 800 s', [grant(7n)], [grant(7n, 800)]],
-  ['user root: roles ["root"] in the source, roles []', addRoot, addRoot.slice(0, 1)],
-  ['role r: permissions [read "k"] in the source', ['role add r', 'role grant-permission r read k'], ['role add r']],
-  ['authentication: enabled in the source, disabled', [...addRoot, 'auth enable'], addRoot],
+test.each([
+  { sourceSteps: [put('a'), 'del a'], destinationSteps: [], line: 'revision: 3 in the source, 1 in the destination' },
+  {
+    sourceSteps: [...manyPuts, put('z', '1')],
+    destinationSteps: [...manyPuts, put('z', '2')],
+    line: 'key z: the values differ',
+  },
+  {
+    sourceSteps: [put('a')],
+    destinationSteps: [put('b')],
+    line: 'key a: only in the source\nkey b: only in the destination',
+  },
+  {
+    sourceSteps: [put('a'), put('b')],
+    destinationSteps: [put('b'), put('a')],
+    line: 'key a: (created 2, modified 2, version 1) in the source',
+  },
+  {
+    sourceSteps: [grantLease(), put('a', 'v', leaseId)],
+    destinationSteps: [grantLease(), put('a')],
+    line: 'lease 0000000000000007) in the source',
+  },
+  {
+    sourceSteps: [grantLease(900)],
+    destinationSteps: [grantLease(800)],
+    line: 'lease 0000000000000007: TTL 900 s in the source, TTL 800 s',
+  },
+  {
+    sourceSteps: addRoot,
+    destinationSteps: ['user add root:pw'],
+    line: 'user root: roles ["root"] in the source, roles []',
+  },
+  {
+    sourceSteps: ['role add r', 'role grant-permission r read k'],
+    destinationSteps: ['role add r'],
+    line: 'role r: permissions [read "k"] in the source',
+  },
+  {
+    sourceSteps: [...addRoot, 'auth enable'],
+    destinationSteps: addRoot,
+    line: 'authentication: enabled in the source, disabled',
+  },
   // The revision differs too. It is shown, with the first 20 of the 250 keys.
-  ['251 differences (21 shown)', manyPuts, []],
-])('reports %j', async (line, sourceSteps, destinationSteps) => {
+  { sourceSteps: manyPuts, destinationSteps: [], line: '251 differences (21 shown)' },
+])('reports $line', async ({ sourceSteps, destinationSteps, line }) => {
   const source = await nodeWith('a', sourceSteps)
   const destination = await nodeWith('b', destinationSteps)
 

@@ -1,21 +1,18 @@
-// `synod put`, `get`, `del`, `compaction` and `txn`, which kv-program.ts declares. Each sends one request, prints the
-// response as etcdctl does (or as JSON), and returns the exit code.
+// `synod put`, `get`, `del` and `compaction`, which kv-program.ts declares. Each sends one request, prints the response
+// as etcdctl does (or as JSON), and returns the exit code.
 //
 // `client.ask` makes a read, and `client.change` a write. Both take the gRPC method, a function that encodes the
 // request (`writeX`), and a function that decodes the response (`readX`).
 
 import {
+  readDeleteRangeResponse,
+  readPutResponse,
+  readRangeResponse,
   writeCompaction,
   writeDeleteRange,
   writePut,
   writeRange,
-  writeTxn,
-  readDeleteRangeResponse,
-  readPutResponse,
-  readRangeResponse,
-  readTxnResponse,
 } from 'synod/internal/wire'
-import type { ResponseOp, TxnResponse } from 'synod/internal/wire'
 import type { KeyValue, PutRequest } from 'synod/internal/store'
 import { agreedPut } from './agreed-put.ts'
 import { agreedRange } from './agreement.ts'
@@ -23,7 +20,7 @@ import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { exitCodes, UsageError } from '../../base/exit.ts'
 import { parseTime } from '../../config/options.ts'
-import { readStandardBytes, readStandardInput } from '../../base/input.ts'
+import { readStandardBytes } from '../../base/input.ts'
 import { delRequest, getRequest, putRequest } from './kv-requests.ts'
 import type { DelFlags, GetFlags, IntervalFlags, PutFlags } from './kv-requests.ts'
 import { withLocalClient } from '../local-client.ts'
@@ -175,7 +172,8 @@ export async function del(key: string, end: string | undefined, options: DelOpti
   return exitCodes.ok
 }
 
-function deletionJson({ deleted, prevKvs }: { deleted: number; prevKvs: readonly KeyValue[] }): object {
+/** The JSON for the result of a deletion, whether alone or in a transaction. */
+export function deletionJson({ deleted, prevKvs }: { deleted: number; prevKvs: readonly KeyValue[] }): object {
   return { deleted, ...(prevKvs.length === 0 ? {} : { prevKvs: prevKvs.map(keyValueJson) }) }
 }
 
@@ -193,64 +191,4 @@ export async function compaction(revision: number, options: CompactionOptions): 
   if (options.json === true) printJson({ revision: header.revision, compacted: revision })
   else printLine(`compacted revision ${revision}`)
   return exitCodes.ok
-}
-
-export async function txn(options: ClientOptions): Promise<number> {
-  if (process.stdin.isTTY) {
-    process.stderr.write(
-      'Enter comparisons, success operations and failure operations, separated by empty lines. Finish with Ctrl-D:\n',
-    )
-  }
-
-  // The parser is loaded only here, so that the other commands start faster.
-  const { parseTxn } = await import('./txn-text.ts')
-  const request = parseTxn(await readStandardInput())
-  const answer = await withClient(options, async (client) =>
-    client.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse),
-  )
-
-  if (options.json === true) printJson({ revision: answer.header.revision, ...txnJson(answer) })
-  else printTxn(answer)
-  return exitCodes.ok
-}
-
-function txnJson(answer: TxnResponse): object {
-  return { succeeded: answer.succeeded, responses: answer.responses.map(operationJson) }
-}
-
-/** The JSON for the result of one operation in a transaction. */
-function operationJson(result: ResponseOp): object {
-  if (result === undefined) return {}
-
-  if (result.type === 'put') return { put: result.prevKv === undefined ? {} : { prevKv: keyValueJson(result.prevKv) } }
-  if (result.type === 'range')
-    return { get: { count: result.count, more: result.more, kvs: result.kvs.map(keyValueJson) } }
-  if (result.type === 'deleteRange') return { del: deletionJson(result) }
-  return { txn: txnJson(result) }
-}
-
-/** Prints which branch has run, and then the result of each of its operations after an empty line. */
-function printTxn(answer: TxnResponse): void {
-  printLine(answer.succeeded ? 'SUCCESS' : 'FAILURE')
-  for (const response of answer.responses) {
-    printLine('')
-    switch (response?.type) {
-      case 'put':
-        printLine('OK')
-        if (response.prevKv !== undefined) printBytes(response.prevKv.key, response.prevKv.value)
-        break
-      case 'range':
-        for (const kv of response.kvs) printBytes(kv.key, kv.value)
-        break
-      case 'deleteRange':
-        printLine(String(response.deleted))
-        for (const kv of response.prevKvs) printBytes(kv.key, kv.value)
-        break
-      case 'txn':
-        printTxn(response)
-        break
-      case undefined:
-        break
-    }
-  }
 }

@@ -165,7 +165,7 @@ Examples:
   echo '{"compare": [{"target":"value","key":"a","result":"=","operand":"1"}],
     "success": [{"put":{"key":"a","value":"2"}}]}' | synod txn`,
     )
-    .action(async (options: ClientOptions) => done(await (await import('./kv-commands.ts')).txn(options)))
+    .action(async (options: ClientOptions) => done(await (await import('./txn-command.ts')).txn(options)))
 }
 
 function addCompaction(program: Command, done: Done): void {

@@ -57,15 +57,16 @@ const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 test('copies more keys than fit in one response or transaction, including large ones', async () => {
   const [from, to] = await twoClusters()
   const { store } = from.etcd.member
-  const value = new Uint8Array(300_000)
-  // 260 keys, of which the first six are large.
-  for (let i = 0; i < 260; i++) {
+  const largeValue = new Uint8Array(300_000)
+  const keyCount = 260
+  const largeKeyCount = 6
+  for (let i = 0; i < keyCount; i++) {
     const key = Buffer.from(`key ${i}`)
-    const put = { type: 'put', key, value: i < 6 ? value : key, lease: 0n } as const
+    const put = { type: 'put', key, value: i < largeKeyCount ? largeValue : key, lease: 0n } as const
     from.etcd.member.submit({ ...put, prevKv: false, ignoreValue: false, ignoreLease: false }, ignored)
   }
-  // Wait until all 260 are applied, after the initial revision 1.
-  while (store.revision < 261) await new Promise(setImmediate)
+  // Wait until all are applied, after the initial revision 1.
+  while (store.revision < 1 + keyCount) await new Promise(setImmediate)
 
   await mirror(from, to).said(/^260 changes written/)
   expect(await runAt(to, 'get', '', '--prefix', '--count-only')).toBe('260\n')
@@ -112,6 +113,10 @@ test('logs in at the destination with --dest-user', async () => {
   onTestFinished(async () => running.kill())
   await running.said(/^1 changes written/)
   expect(await runAt(to, 'get', 'a', '--user', 'root:pw')).toBe('a\n1\n')
+})
+
+test('--dest-user without a name is rejected', async () => {
+  const [from, to] = await twoClusters()
 
   expect(await runHere(['make-mirror', to.url, '--endpoints', from.url, '--dest-user', ':pw'])).toMatchObject({
     code: 2,

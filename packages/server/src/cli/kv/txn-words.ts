@@ -95,6 +95,15 @@ function decodeOneEscape(sequence: string): Uint8Array {
   return utf8(String.fromCodePoint(codePoint))
 }
 
+/** Calls `parse`. If that throws a `UsageError`, its message gets the prefix `where`: the place in the input. */
+export function withLocation<Result>(where: string, parse: () => Result): Result {
+  try {
+    return parse()
+  } catch (error) {
+    throw error instanceof UsageError ? new UsageError(`${where}: ${error.message}`) : error
+  }
+}
+
 /** Encodes text as UTF-8. Throws for half a surrogate pair, which `TextEncoder` would silently replace with U+FFFD. */
 export function utf8(text: string): Uint8Array {
   if (!text.isWellFormed())

@@ -1,20 +1,15 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { OneNode } from '../../../test/fixtures/one-node.ts'
+import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { runHere, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
+import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `synod watch` prints the same as etcdctl, and resumes without a gap when its member fails. Method: run it as a
 // process against two members that get the same writes.
 //
 // `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
-// `said` waits until its output matches. `OneNode` gives a server with the real API, but with a fake replica in place
-// of a cluster.
-
-async function startNode(): Promise<OneNode> {
-  const node = await new OneNode().start()
-  onTestFinished(async () => node.stop())
-  return node
-}
+// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
+// place of a cluster.
 
 function startWatch(...args: readonly string[]): Running {
   const running = synod(['watch', ...args])
@@ -27,8 +22,8 @@ async function runAtEach(nodes: readonly OneNode[], ...words: readonly string[])
 }
 
 test('changes are printed as they happen, and from another member when the first one is lost', async () => {
-  const first = await startNode()
-  const second = await startNode()
+  const first = await startedNode()
+  const second = await startedNode()
   await runAtEach([first, second], 'put', 'k/1', 'a')
   const endpoints = ['--endpoints', `${first.url},${second.url}`]
 
@@ -46,7 +41,7 @@ test('changes are printed as they happen, and from another member when the first
 })
 
 test('with --json each change is an object on a line of its own', async () => {
-  const node = await startNode()
+  const node = await startedNode()
   await runAtEach([node], 'put', 'k', 'a')
   await runAtEach([node], 'del', 'k')
 
@@ -61,7 +56,7 @@ test('with --json each change is an object on a line of its own', async () => {
 })
 
 test('a compacted revision is rejected, and the error names the oldest available one', async () => {
-  const node = await startNode()
+  const node = await startedNode()
   for (const value of ['a', 'b', 'c']) await runAtEach([node], 'put', 'k', value)
   // The writes have the revisions 2, 3 and 4. Compact at 3, with callbacks that ignore the outcome.
   const ignoreOutcome = { applied: () => {}, readable: () => {}, failed: () => {} }
@@ -74,8 +69,7 @@ test('a compacted revision is rejected, and the error names the oldest available
 })
 
 test('--progress-notify prints the revision up to which nothing has changed', async () => {
-  const node = await new OneNode({ watchProgressNotifyInterval: '100ms' }).start()
-  onTestFinished(async () => node.stop())
+  const node = await startedNode({ watchProgressNotifyInterval: '100ms' })
   await runAtEach([node], 'put', 'other', 'a')
 
   const running = startWatch('k', '--progress-notify', '--endpoints', node.url)
@@ -85,7 +79,7 @@ test('--progress-notify prints the revision up to which nothing has changed', as
 })
 
 test('a watch without permission fails with the same message as other commands', async () => {
-  const node = await startNode()
+  const node = await startedNode()
   for (const name of ['root', 'guest']) await runAtEach([node], 'user', 'add', `${name}:secret`)
   await runAtEach([node], 'user', 'grant-role', 'root', 'root')
   await runAtEach([node], 'auth', 'enable')

@@ -9,13 +9,13 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 // with the real API, but with a fake replica in place of a cluster.
 
 /** Starts a node, and returns a function that runs a command against it. */
-async function commands(): Promise<(...words: readonly string[]) => Promise<Ended>> {
+async function startNodeWithCli(): Promise<(...words: readonly string[]) => Promise<Ended>> {
   const { url } = await startedNode()
   return async (...words) => runHere([...words, '--endpoints', url])
 }
 
 test('a lease is granted, renewed and listed, and revoking it deletes its keys', async () => {
-  const synod = await commands()
+  const synod = await startNodeWithCli()
 
   const granted = await synod('lease', 'grant', '60')
   const [, id = ''] = /^lease ([0-9a-f]{16}) granted with TTL\(60s\)\n$/.exec(granted.stdout) ?? []
@@ -37,7 +37,7 @@ test('a lease is granted, renewed and listed, and revoking it deletes its keys',
 })
 
 test('with --json each response is an object', async () => {
-  const synod = await commands()
+  const synod = await startNodeWithCli()
   const jsonOf = async (...words: readonly string[]): Promise<{ id?: string }> =>
     JSON.parse((await synod(...words, '--json')).stdout) as { id?: string }
 

@@ -1,4 +1,5 @@
 import { createServer } from 'node:net'
+import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { runHere, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
@@ -23,14 +24,18 @@ async function keysAt(url: string): Promise<string[]> {
   return stdout.split('\n').filter((line) => line !== '')
 }
 
+/** Waits until a second process has queued up behind the holder. */
+async function untilSecondHasQueued(url: string): Promise<void> {
+  while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
+}
+
 test("a lock is held until Ctrl-C, and the next holder's command gets its key and revision", async () => {
   const { url } = await startedNode()
   const holder = startCommand(['lock', 'L'], url)
   const [, key = ''] = await holder.said(/^(L\/[0-9a-f]+)\n\n/)
 
   const next = startCommand(['lock', 'L', '--', 'sh', '-c', 'env; exit 7'], url)
-  // Wait until the second process has queued up.
-  while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
+  await untilSecondHasQueued(url)
 
   holder.signal('SIGINT')
   expect((await holder.ended()).code).toBe(0)
@@ -52,11 +57,13 @@ test('a process whose lease expired while it waited does not get the lock', asyn
   // The command does not exist, so an attempt to run it would give another error.
   const waiting = runHere(['lock', 'L', '--ttl', '600', '--endpoints', node.url, 'no-such-command'])
   const leases = () => [...node.etcd.member.store.leases.values()]
+  // The waiter has queued up once its lease has a key too.
   while (leases().filter(({ keys }) => keys.size > 0).length < 2) await new Promise(setImmediate)
 
   // Revoke the waiter's lease, and then release the lock.
-  const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
-  node.etcd.member.submit({ type: 'leaseRevoke', id: leases()[1]?.id ?? 0n }, ignored)
+  const [_holderLease, waiterLease] = leases()
+  const ignoreOutcome = { applied: () => {}, readable: () => {}, failed: () => {} }
+  node.etcd.member.submit({ type: 'leaseRevoke', id: waiterLease?.id ?? 0n }, ignoreOutcome)
   holder.signal('SIGINT')
 
   expect(await waiting).toMatchObject({ code: 1, stderr: 'synod: the lease was lost: its key is gone\n' })
@@ -93,7 +100,8 @@ test('Ctrl-C interrupts a lock command when no member responds', async () => {
   const silent = createServer(() => connected.resolve())
   onTestFinished(() => void silent.close())
   await new Promise<void>((resolve) => void silent.listen(0, '127.0.0.1', resolve))
-  const waiting = startCommand(['lock', 'L', '--command-timeout', '600s'], `127.0.0.1:${Object(silent.address()).port}`)
+  const { port } = silent.address() as AddressInfo
+  const waiting = startCommand(['lock', 'L', '--command-timeout', '600s'], `127.0.0.1:${port}`)
   await connected.promise
 
   waiting.signal('SIGINT')
@@ -110,7 +118,7 @@ test('listeners see the elected candidate, and the next one when it stops', asyn
   const listener = startCommand(['elect', '--listen', 'E'], url)
   await listener.said(/^E\/[0-9a-f]+\none\n$/)
   const second = startCommand(['elect', 'E', 'two'], url)
-  while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
+  await untilSecondHasQueued(url)
   expect(second.stdout).toBe('')
 
   first.signal('SIGTERM')

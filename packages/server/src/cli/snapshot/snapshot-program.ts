@@ -4,7 +4,9 @@ import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, format, serializable } from '../client-settings.ts'
 import type { Setting } from '../../config/options.ts'
 import { parseRevisionBump, startSettings } from '../../config/start-settings.ts'
-import type { SnapshotRestoreOptions, SnapshotSaveOptions, SnapshotStatusOptions } from './snapshot-commands.ts'
+import type { SnapshotRestoreOptions } from './restore.ts'
+import type { SnapshotSaveOptions } from './save.ts'
+import type { SnapshotStatusOptions } from './status.ts'
 
 // Declares `synod snapshot save`, `status` and `restore`. Each action imports the command's code only when it runs, and
 // passes the exit code to `done`. `environment: false` means that no SYNOD_* variable sets a flag.
@@ -100,7 +102,7 @@ Examples:
   synod snapshot save rescued.db --data-dir /var/lib/synod`,
     )
     .action(async (file: string, options: SnapshotSaveOptions) =>
-      done(await (await import('./snapshot-commands.ts')).snapshotSave(file, options)),
+      done(await (await import('./save.ts')).snapshotSave(file, options)),
     )
 }
 
@@ -114,7 +116,7 @@ function addStatus(snapshot: Command, done: Done): void {
     .argument('<file>', sourceDescription)
     .addHelpText('after', '\nExample:\n  synod snapshot status backup.db')
     .action(async (file: string, options: SnapshotStatusOptions) =>
-      done(await (await import('./snapshot-commands.ts')).snapshotStatus(file, options)),
+      done(await (await import('./status.ts')).snapshotStatus(file, options)),
     )
 }
 
@@ -141,6 +143,6 @@ Examples:
     // Before the action runs, fill in the options that come from `--config-file`.
     .hook('preAction', async (command) => (await import('./member-config-file.ts')).applyMemberConfigFile(command))
     .action(async (file: string, options: SnapshotRestoreOptions) =>
-      done(await (await import('./snapshot-commands.ts')).snapshotRestore(file, options)),
+      done(await (await import('./restore.ts')).snapshotRestore(file, options)),
     )
 }

@@ -3,7 +3,7 @@
 
 import { unknown, warning, type Finding } from '../finding.ts'
 import { isSettingVariable, plainDeployment, type EtcdDeployment } from './deployment.ts'
-import { splitWords } from './unit-file.ts'
+import { splitWords } from './unit-words.ts'
 
 /** Text in single or double quotes, and the spaces after it. The closing quote may be missing. */
 const quotedPart = /'([^']*)'?[ \t]*|"((?:[^"\\]|\\.)*)"?[ \t]*/gs

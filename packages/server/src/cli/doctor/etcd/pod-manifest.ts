@@ -17,10 +17,10 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
 
   const words = [...listIn(container, 'command'), ...listIn(container, 'args')].map((word) => textAt(word) ?? '')
   // If the words begin with a flag, or there are none, the program is the image's entry point, which is assumed to be
-  // etcd. Otherwise the first word is the program, and is taken off.
+  // etcd. Otherwise the first word is the program.
   const hasProgram = words[0]?.startsWith('-') === false
-  const program = hasProgram ? words.shift() : 'etcd'
-  if (containers.length === 0 || basename(program ?? '') !== 'etcd')
+  const [program = '', ...etcdWords] = hasProgram ? words : ['etcd', ...words]
+  if (containers.length === 0 || basename(program) !== 'etcd')
     throw new UsageError(`${file} does not run etcd directly: put etcd's settings in a file of ETCD_* variables`)
 
   const environment = environmentOf(container, pod)
@@ -37,7 +37,7 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
 
   // A flag that refers to an unknown variable is left out, and reported by its name.
   const args: string[] = []
-  for (const flagWithValue of groupFlags(words)) {
+  for (const flagWithValue of groupFlags(etcdWords)) {
     const expanded = flagWithValue.map((word) => expandVariables(word, environment))
     if (expanded.every((word) => word !== undefined)) {
       for (const word of expanded) args.push(word)

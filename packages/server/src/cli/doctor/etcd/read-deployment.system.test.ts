@@ -11,11 +11,16 @@ import { readEtcdDeployment } from './read-deployment.ts'
 //
 // A result's `unresolved` lists the settings whose values cannot be known from the files alone.
 
+function lines(...texts: readonly string[]): string {
+  return texts.join('\n')
+}
+
 /** Reads this text as the file of `--etcd`, on a machine without installed units. */
 function read(text: string): EtcdDeployment {
   return readEtcdDeployment(join(folderWith({ file: text }), 'file'), [])
 }
 
+/** The findings that have advice, each as one line. */
 function warningsOf({ findings }: EtcdDeployment): string[] {
   return findings.flatMap(({ found, advice }) => (advice === undefined ? [] : `${found} -> ${advice}`))
 }
@@ -51,11 +56,19 @@ spec:
   })
 
   // `locate` translates a path in the container to one on the host. /database is not inside the volume at /data.
-  expect(['/data/a', 'data', '/database'].map(pod.locate)).toEqual(['/mnt/etcd/a', '/mnt/etcd', '/database'])
+  expect(pod.locate('/data/a')).toBe('/mnt/etcd/a')
+  expect(pod.locate('data')).toBe('/mnt/etcd')
+  expect(pod.locate('/database')).toBe('/database')
 })
 
 test('a shell script may have comments, quotes and continued lines', () => {
-  const text = '# ETCD_NAME=x\nexport ETCD_NAME="a" # first\r\nETCD_INITIAL_CLUSTER=a=x,\\\nb=y\nETCD_DATA_DIR=$HOME\n'
+  const text = lines(
+    '# ETCD_NAME=x',
+    'export ETCD_NAME="a" # this line ends with CRLF\r',
+    'ETCD_INITIAL_CLUSTER=a=x,\\',
+    'b=y',
+    'ETCD_DATA_DIR=$HOME\n',
+  )
 
   expect(read(text)).toMatchObject({
     variables: { ETCD_NAME: 'a', ETCD_INITIAL_CLUSTER: 'a=x,b=y' },
@@ -65,24 +78,39 @@ test('a shell script may have comments, quotes and continued lines', () => {
 
 test('an environment file is read as systemd reads it, and no line is skipped silently', () => {
   // The empty lines check that a long file is read with the right line numbers.
-  const file = read(`${'\n'.repeat(100_000)}ETCD_A = a \nETCD_B\nETCD_C=c # note\nETCD_D="d\nETCD_E=e`)
+  const emptyLines = '\n'.repeat(100_000)
+  const file = read(emptyLines + lines('ETCD_A = a ', 'ETCD_B', 'ETCD_C=c # note', 'ETCD_D="d', 'ETCD_E=e'))
 
   expect(file.variables).toEqual({ ETCD_A: 'a', ETCD_C: 'c # note', ETCD_D: 'd\nETCD_E=e' })
   expect(warningsOf(file).join()).toMatch(/line 100002 is not.*line 100003 has a comment.*line 100004 opens a quote/)
+})
+
+test('a file with only comments sets no variables', () => {
   expect(read('## only comments\n').variables).toEqual({})
 })
 
 test('a unit is read with its drop-ins and environment files, whichever of them is named', () => {
-  // The drop-in b.conf in etc hides the one in lib, and replaces the unit's command. In a unit, `%H` is the host name,
-  // `$ARGS` is split into words, and `${ARGS}` is not.
   const folder = folderWith({
-    'lib/etcd.service': '[Service]\nEnvironment=ETCD_NAME=%H ETCD_A=unit\nExecStart=/usr/bin/etcd --replaced',
-    'lib/etcd.service.d/b.conf': '[Service]\nEnvironment=ETCD_HIDDEN=yes',
-    'etc/etcd.service.d/b.conf': '[Service]\nExecStart=\nExecStart=-etcd $ARGS --c=${ARGS}\n--lost=1\nMemoryMax=1G',
-    etcd: 'ETCD_A=file\nARGS=--a --b\nexport ETCD_B=1',
+    // `%H` is the host name.
+    'lib/etcd.service': lines(
+      '[Service]',
+      'Environment=ETCD_NAME=%H ETCD_A=unit',
+      'ExecStart=/usr/bin/etcd --replaced',
+    ),
+    // This drop-in is hidden by the next one, which has the same name.
+    'lib/etcd.service.d/b.conf': lines('[Service]', 'Environment=ETCD_HIDDEN=yes'),
+    'etc/etcd.service.d/b.conf': lines(
+      '[Service]',
+      'ExecStart=', // Discards the unit's command.
+      'ExecStart=-etcd $ARGS --c=${ARGS}', // `$ARGS` is split into words, and `${ARGS}` is not.
+      '--lost=1',
+      'MemoryMax=1G',
+    ),
+    // The environment file.
+    etcd: lines('ETCD_A=file', 'ARGS=--a --b', 'export ETCD_B=1'),
   })
   // Another drop-in names the environment files. `%p` is the unit's name, etcd, and `-` allows a file to be missing.
-  const dropIn = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
+  const dropIn = lines('[Service]', `EnvironmentFile=-${folder}/%p`, `EnvironmentFile=-${folder}/missing`)
   writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), dropIn)
 
   // The unit's name with and without its suffix, the unit's file, and its environment file.
@@ -101,17 +129,24 @@ test('wildcards and unknown specifiers in a unit are reported as unresolved', ()
   expect(unit.unresolved).toEqual(['/a/*', '%m'])
 })
 
+/** With `Type=notify`, systemd waits until the service reports that it is ready. */
+const notifyingUnit = '[Service]\nType=notify\nExecStart=etcd\n'
+
 test('a unit under which Synod would not start gets the drop-in that it needs', () => {
-  const unit = '[Service]\nType=notify\nExecStart=etcd\n'
+  expect(warningsOf(read(notifyingUnit))).toEqual([])
 
-  expect(warningsOf(read(unit))).toEqual([])
-  expect(warningsOf(read(`${unit}MemoryDenyWriteExecute=true`)).join()).toContain('MemoryDenyWriteExecute=no to')
+  const hardened = read(`${notifyingUnit}MemoryDenyWriteExecute=true`)
+  expect(warningsOf(hardened).join()).toContain('MemoryDenyWriteExecute=no to')
+})
 
-  // Without node:ffi, a helper process must report readiness.
+test('without node:ffi, a helper process reports readiness, which the unit must allow', () => {
   const olderNode = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined)
   onTestFinished(() => olderNode.mockRestore())
-  expect(warningsOf(read(unit)).join()).toContain('NotifyAccess=all to /etc/systemd/system/etcd.service.d/synod.conf')
-  expect(warningsOf(read(`${unit}NotifyAccess=all`))).toEqual([])
+
+  expect(warningsOf(read(notifyingUnit)).join()).toContain(
+    'NotifyAccess=all to /etc/systemd/system/etcd.service.d/synod.conf',
+  )
+  expect(warningsOf(read(`${notifyingUnit}NotifyAccess=all`))).toEqual([])
 })
 
 test('an unknown name is reported as neither a file nor a unit', () => {

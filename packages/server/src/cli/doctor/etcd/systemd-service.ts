@@ -8,7 +8,8 @@ import { yesOrNo } from '../../../config/options.ts'
 import { ok, problem, warning, type Finding } from '../finding.ts'
 import { isSettingVariable, readDeploymentFile, type EtcdDeployment } from './deployment.ts'
 import { readAssignments } from './environment-file.ts'
-import { splitWords, type UnitFile } from './unit-file.ts'
+import type { UnitFile } from './unit-file.ts'
+import { splitWords } from './unit-words.ts'
 
 /**
  * Derives the command line and the environment that systemd gives etcd, for `synod doctor --etcd`. The rules are those

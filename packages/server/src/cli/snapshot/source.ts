@@ -1,0 +1,66 @@
+import { statSync } from 'node:fs'
+import { UsageError } from '../../base/exit.ts'
+import { findEtcdFiles, readEtcdFiles, type EtcdData } from '../../snapshots/etcd-directory.ts'
+import { v2KeysWarning } from '../../snapshots/etcd-v2-keys.ts'
+import { readSnapshot, type ReadOptions, type ReadSnapshot } from '../../snapshots/read-snapshot.ts'
+import { digestOf } from '../../snapshots/restored-files.ts'
+import { printWarning } from '../../terminal/output.ts'
+
+// Reads the data for `synod snapshot status` and `restore`: a snapshot file, or the data directory of a stopped etcd
+// member. Such a directory has a database and a write-ahead log (WAL), which may hold newer writes.
+
+/** The data that `status` and `restore` work on. It comes from a snapshot file, or from etcd's data directory. */
+interface Source extends ReadSnapshot {
+  /** The size of the snapshot file, or of etcd's database. */
+  readonly bytes: number
+  /** Details about etcd's WAL and cluster. Present only if the data comes from etcd's directory. */
+  readonly etcd?: EtcdData
+}
+
+/** Reads `path`, which is a snapshot file, etcd's data directory, or the database file inside that directory. */
+export async function readSource(path: string, options: ReadOptions, etcdWalDir: string | undefined): Promise<Source> {
+  const etcdFiles = findEtcdFiles(path, etcdWalDir)
+  if (etcdFiles === undefined) return readSnapshotFile(path, options)
+
+  const etcd = await readEtcdFiles(etcdFiles)
+  // Keys that were written through etcd's old v2 API are not imported.
+  const v2Warning = v2KeysWarning(etcdFiles)
+  if (v2Warning !== undefined) printWarning(v2Warning)
+  const bytes = statSync(etcdFiles.database).size
+
+  // Suppose that the user restores this member from etcd's database file, and the other members from copies of that
+  // file. The copies lie outside etcd's directory, so they are read as snapshots. All members must get the same digest,
+  // so read the original as a snapshot too. That is possible only if the WAL has no writes that the database lacks.
+  const isDatabaseNamed = etcdFiles.database === path
+  if (isDatabaseNamed && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
+
+  // `--bump-revision` and `--mark-compacted` are only accepted together, so testing one of them is enough.
+  if (options.markCompacted) {
+    throw new UsageError(
+      "--bump-revision needs a snapshot file. etcd's data directory keeps its revisions: omit the flag",
+    )
+  }
+
+  // Two etcd members with the same data still have different files. So this digest is computed from the data, and not
+  // from the file. Each host can then import its own directory, and only members with equal data form a cluster. If
+  // those are a majority of etcd's members, their data includes every write that etcd has acknowledged.
+  return { machine: etcd.machine, digest: digestOf(etcd.machine), bytes, etcd }
+}
+
+async function readSnapshotFile(path: string, options: ReadOptions): Promise<Source> {
+  const snapshot = await readSnapshot(path, options)
+
+  // `--skip-hash-check` suggests that the file is a plain copy of etcd's database, taken without its WAL.
+  if (options.skipHashCheck) {
+    printWarning(
+      `if ${path} comes from an etcd that was not stopped cleanly, it lacks the writes that were only in etcd's WAL`,
+    )
+  }
+  return { ...snapshot, bytes: statSync(path).size }
+}
+
+/** One line for the user about the writes that were replayed from etcd's WAL. */
+export function describeWal({ replayed, last }: EtcdData): string {
+  const writes = `${replayed} ${replayed === 1 ? 'write' : 'writes'}`
+  return `Replayed ${writes} from etcd's WAL, which ends at term ${last.term}, index ${last.index}`
+}

@@ -1,0 +1,43 @@
+import { exitCodes } from '../../base/exit.ts'
+import { isYes } from '../../config/options.ts'
+import { size } from '../../base/size.ts'
+import { printJson, printLine, table } from '../../terminal/output.ts'
+import { describeWal, readSource } from './source.ts'
+
+// `synod snapshot status`, which also accepts the data directory of a stopped etcd member in place of a snapshot file.
+// A boolean flag arrives as a string if it was set in the environment, so such flags are read with `isYes`.
+
+export interface SnapshotStatusOptions {
+  /** Accept a plain copy of etcd's database, which lacks the checksum that ends a saved snapshot. */
+  readonly skipHashCheck?: boolean | string
+  /** Where etcd's WAL is, if it is not in etcd's data directory. */
+  readonly etcdWalDir?: string
+  readonly json?: boolean
+}
+
+/** Reads and verifies all of the data, just as a restore would, and prints a summary. */
+export async function snapshotStatus(file: string, options: SnapshotStatusOptions): Promise<number> {
+  // The summary should show the revisions as they are stored, so nothing is bumped or compacted.
+  const readOptions = { skipHashCheck: isYes(options.skipHashCheck), bumpRevision: 0, markCompacted: false }
+  const { machine, digest, bytes, etcd } = await readSource(file, readOptions, options.etcdWalDir)
+
+  const { store } = machine
+  const summary = {
+    revision: store.revision,
+    compacted: store.compacted,
+    keys: store.tree.count,
+    leases: store.leases.count,
+    users: store.users.users.size,
+  }
+
+  if (options.json === true) {
+    const walField = etcd === undefined ? {} : { wal: { replayed: etcd.replayed, ...etcd.last } }
+    // `leftOut` is always empty. It is printed only so that the JSON output keeps its fields.
+    printJson({ ...summary, bytes, sha256: digest, leftOut: [], ...walField })
+  } else {
+    const columns = { ...summary, size: size(bytes) }
+    printLine(table([Object.keys(columns), Object.values(columns).map(String)]))
+    if (etcd !== undefined) printLine(describeWal(etcd))
+  }
+  return exitCodes.ok
+}
