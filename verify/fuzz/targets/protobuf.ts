@@ -1,5 +1,6 @@
 import * as client from '../../../packages/synod/src/wire/index.ts'
-import { JsonError, JsonReader } from '../../../packages/server/src/http/json-text.ts'
+import { JsonError } from '../../../packages/server/src/http/json-error.ts'
+import { JsonReader } from '../../../packages/server/src/http/json-text.ts'
 import { writeJson } from '../../../packages/server/src/http/json-to-proto.ts'
 import { readAsJson } from '../../../packages/server/src/http/proto-to-json.ts'
 import { decode, encode } from '../../../packages/server/src/proto/codec.ts'

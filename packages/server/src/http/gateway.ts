@@ -10,7 +10,8 @@ import { GatewayCall } from './gateway-call.ts'
 import { GatewayStream } from './gateway-stream.ts'
 import { gatewayRoutes, rpcAt } from '../etcd/rpcs.ts'
 import type { Method } from '../proto/interface.ts'
-import { JsonError, JsonReader } from './json-text.ts'
+import { JsonError } from './json-error.ts'
+import { JsonReader } from './json-text.ts'
 import { writeJson } from './json-to-proto.ts'
 import { statusOf } from './status.ts'
 
@@ -97,8 +98,13 @@ export class Gateway {
 
     const json = new JsonReader(source, this.options.jsonLimits)
     const handler = routes.get(schema.method)
-    if (handler?.stream === undefined) this.callUnary(new GatewayCall(exchange, schema, counts, log), schema, json)
-    else new GatewayStream(exchange, schema, counts, json, log).open(handler)
+    if (handler?.stream === undefined) {
+      const call = new GatewayCall(exchange, schema, counts, log)
+      this.callUnary(call, schema, json)
+    } else {
+      const stream = new GatewayStream(exchange, schema, counts, json, log)
+      stream.open(handler)
+    }
   }
 
   private callUnary(call: GatewayCall, schema: Method, json: JsonReader): void {

@@ -4,8 +4,10 @@ import { OneNode } from '../../test/fixtures/one-node.ts'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
 
 // Goal: the health endpoints report the true state, in etcd's format. Method: one member, with one fault at a time.
+// The member has a fake replica in place of a cluster, so a test causes a fault by setting a field of `node.replica`.
 
 let node: OneNode
+/** The alarms that the member reports as active. */
 let alarms: string[] = []
 beforeEach(async () => {
   node = await new OneNode().start()
@@ -91,21 +93,25 @@ describe('/livez and /readyz', () => {
   })
 
   test.each([
-    [true, 'the log of this member is being repaired'],
-    [false, 'the permissions were being changed'],
-  ])('a member that refuses serializable reads says so, and stays live (repairing: %s)', async (repairing, reason) => {
-    // The member may have missed a change to the permissions, and has no leader from which it could catch up.
-    node.replica.leader = undefined
-    node.replica.machine.hasCaughtUp = false
-    node.replica.repairing = repairing
-    Object.assign(node.etcd.member, { mayLackUsersChange: true })
+    { repairing: true, reason: 'the log of this member is being repaired' },
+    { repairing: false, reason: 'the permissions were being changed' },
+  ])(
+    'a member that refuses serializable reads says so, and stays live (repairing: $repairing)',
+    async ({ repairing, reason }) => {
+      // The member may have missed a change to the permissions, and has no leader from which it could catch up.
+      node.replica.leader = undefined
+      node.replica.machine.hasCaughtUp = false
+      node.replica.repairing = repairing
+      Object.assign(node.etcd.member, { mayLackUsersChange: true })
 
-    expect(await get('/readyz/serializable_read')).toContain(`503 [-]serializable_read failed: ${reason}`)
-    expect(await get('/livez?verbose')).toBe('200 [+]serializable_read ok\nok\n')
-    expect(await get('/health?serializable=true')).toBe(healthy)
-  })
+      expect(await get('/readyz/serializable_read')).toContain(`503 [-]serializable_read failed: ${reason}`)
+      expect(await get('/livez?verbose')).toBe('200 [+]serializable_read ok\nok\n')
+      expect(await get('/health?serializable=true')).toBe(healthy)
+    },
+  )
 
   test('a restarted member that can catch up passes the check of serializable reads', async () => {
+    // The member may have missed a change to the permissions, but it has a leader.
     node.replica.machine.hasCaughtUp = false
     Object.assign(node.etcd.member, { mayLackUsersChange: true })
 
@@ -145,39 +151,5 @@ describe('/livez and /readyz', () => {
       error: 1,
       healthy: false,
     })
-  })
-})
-
-describe('a separate metrics port', () => {
-  test('serves the health endpoints and metrics, but no stored data', async () => {
-    const { port } = await node.web.listen('127.0.0.1', 0)
-    const status = async (method: string, path: string): Promise<number> => (await askHttp(port, method, path)).status
-
-    for (const path of ['/health', '/livez', '/readyz', '/version', '/metrics'])
-      expect(await status('GET', path)).toBe(200)
-    for (const path of ['/v3/kv/range', '/v3/kv/put', '/v3beta/kv/range']) expect(await status('POST', path)).toBe(404)
-
-    await node.web.drain(100)
-    // The port may not close at once. If a test in another thread is starting a child process, the child holds a copy
-    // of the listening socket until its program is loaded.
-    await expect.poll(async () => status('GET', '/livez').then(String, String)).toContain('ECONNREFUSED')
-  })
-
-  test('a browser gets a welcome page, and other clients get the same response as from etcd', async () => {
-    const { port } = await node.web.listen('127.0.0.1', 0)
-    const browser = { accept: 'text/html,application/xhtml+xml' }
-
-    // A metrics port has neither the console nor the JSON API.
-    const welcome = await askHttp(port, 'GET', '/', '', browser)
-    expect(welcome).toMatchObject({ status: 200, text: expect.stringContaining('This is Synod') })
-    expect(welcome.text).not.toContain('/v3/')
-
-    const toConsole = { status: 302, headers: { location: '/console/' } }
-    expect(await askHttp(node.port, 'GET', '/', '', browser)).toMatchObject(toConsole)
-    expect(await askHttp(node.port, 'GET', '/')).toMatchObject({ status: 404, text: '404 page not found\n' })
-  })
-
-  test('an address in use is reported', async () => {
-    await expect(node.web.listen('127.0.0.1', node.port)).rejects.toThrow('EADDRINUSE')
   })
 })

@@ -62,6 +62,7 @@ export class Health {
 
   /** If the path belongs to a health endpoint, serves the request and returns true. Otherwise returns false. */
   serve(exchange: Exchange): boolean {
+    // A path begins with a slash, so its first segment is empty.
     const [, page = '', checkName, ...furtherSegments] = exchange.path.split('/')
     const serveGet = (respond: () => Promise<void>): void => onlyGet(exchange, () => exchange.guard(respond))
 

@@ -5,72 +5,11 @@ import type { Logger } from 'synod/internal/core'
 import { addressOf, certificateNameOf, Code } from 'synod/internal/grpc'
 import type { MemoryAccount, MemoryBudget, MemoryClaim } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
-import { headerBytesMax } from '../config/client-limits.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
+import { defaultHttpLimits, zeroHttpCounters, type HttpCounters, type HttpLimits } from './http-limits.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import type { ClientIdentity, ReceivingPort } from './http1-exchange.ts'
-
-/** The limits for HTTP/1.1 clients. The number of connections is limited by the listener that accepts them. */
-export interface HttpLimits {
-  /**
-   * The maximum number of pipelined requests per connection. Beyond it, the server sends 429 and closes the connection.
-   */
-  readonly pipelinedMax: number
-  readonly headerBytesMax: number
-  /**
-   * The time allowed from connecting to the end of the first request's headers. A later request has this time plus
-   * `keepAliveTimeoutMs`, counted from the last response.
-   */
-  readonly headersTimeoutMs: number
-  /** How long a connection may be idle between requests. */
-  readonly keepAliveTimeoutMs: number
-  /** The time allowed from the end of the headers to the end of the body. */
-  readonly bodyTimeoutMs: number
-  readonly bodyBytesMax: number
-  /** How long a client may go without reading any of a pending response. */
-  readonly stallTimeoutMs: number
-}
-
-const mebibyte = 1024 * 1024
-
-export const defaultHttpLimits: HttpLimits = {
-  pipelinedMax: 1024,
-  headerBytesMax,
-  headersTimeoutMs: 10_000,
-  keepAliveTimeoutMs: 75_000,
-  bodyTimeoutMs: 30_000,
-  bodyBytesMax: 3 * mebibyte,
-  stallTimeoutMs: 60_000,
-}
-
-/**
- * The labels of the metric `synod_limit_hits_total`. The first two are never counted here, because the listener limits
- * connections. They are kept for existing dashboards.
- */
-export type HttpLimitName =
-  | 'http_connections'
-  | 'http_connections_per_address'
-  | 'http_pipelined'
-  | 'http_headers_timeout'
-  | 'http_body_timeout'
-  /** One body was too large. */
-  | 'http_body_bytes'
-  /** A connection was closed because all request bodies together used too much memory. */
-  | 'http_bodies_bytes'
-  /** A connection was closed because all unread responses together used too much memory. */
-  | 'http_answers_bytes'
-  | 'http_stall_timeout'
-  /** A request had to wait for memory. */
-  | 'http_waited'
-
-/** Raw counters for the metrics. */
-export interface HttpCounters {
-  connections: number
-  connectionsTotal: number
-  requestsTotal: number
-  readonly limitHits: Record<HttpLimitName, number>
-}
 
 /** How often the timeouts are checked. */
 const tickMs = 250
@@ -108,23 +47,7 @@ interface Client extends ClientIdentity {
  * When memory is short, the budget makes new claims wait, and aborts those whose clients make no progress.
  */
 export class HttpPort implements ReceivingPort {
-  readonly counters: HttpCounters = {
-    connections: 0,
-    connectionsTotal: 0,
-    requestsTotal: 0,
-    limitHits: {
-      http_connections: 0,
-      http_connections_per_address: 0,
-      http_pipelined: 0,
-      http_headers_timeout: 0,
-      http_body_timeout: 0,
-      http_body_bytes: 0,
-      http_bodies_bytes: 0,
-      http_answers_bytes: 0,
-      http_stall_timeout: 0,
-      http_waited: 0,
-    },
-  }
+  readonly counters: HttpCounters = zeroHttpCounters()
   private readonly limits: HttpLimits
   readonly log: Logger
   private readonly server: Server
@@ -322,7 +245,8 @@ export class HttpPort implements ReceivingPort {
         // The body is large, and more is to come. Reserve its announced size, or else the largest size that it may
         // have.
         hasAskedForMemory = true
-        const isGranted = this.claimBody(client, exchange).reserveRequest(announced || bodyBytesMax, resume)
+        const expectedBytes = announced > 0 ? announced : bodyBytesMax
+        const isGranted = this.claimBody(client, exchange).reserveRequest(expectedBytes, resume)
         if (isGranted) return
 
         // Pause until the budget calls `resume`. The delay is not the client's fault, so the timeout stops too.
@@ -371,26 +295,7 @@ export class HttpPort implements ReceivingPort {
 
     // If the client waits for "100 Continue" and no bytes of the body are buffered, there is nothing to discard.
     if (request.headers.expect !== undefined && request.readableLength === 0) refuse()
-    else this.afterDiscardingBody(request, refuse)
-  }
-
-  /**
-   * Reads and discards the rest of a request for at most `lingerMs`, and then calls `then`. Closing a connection with
-   * unread bytes would reset it, and the client would lose the response.
-   */
-  private afterDiscardingBody(request: IncomingMessage, then: () => void): void {
-    let isFinished = false
-    const finish = (): void => {
-      if (isFinished) return
-      isFinished = true
-      clearTimeout(timer)
-      then()
-    }
-
-    const timer = setTimeout(finish, lingerMs)
-    request.on('end', finish)
-    request.on('close', finish)
-    request.resume()
+    else afterDiscardingBody(request, refuse)
   }
 
   /** Closes the connections whose request body or headers are overdue. */
@@ -442,4 +347,23 @@ export class HttpPort implements ReceivingPort {
     clearInterval(this.ticker)
     for (const socket of this.clients.keys()) socket.destroy()
   }
+}
+
+/**
+ * Reads and discards the rest of a request for at most `lingerMs`, and then calls `then`. Closing a connection with
+ * unread bytes would reset it, and the client would lose the response.
+ */
+function afterDiscardingBody(request: IncomingMessage, then: () => void): void {
+  let isFinished = false
+  const finish = (): void => {
+    if (isFinished) return
+    isFinished = true
+    clearTimeout(timer)
+    then()
+  }
+
+  const timer = setTimeout(finish, lingerMs)
+  request.on('end', finish)
+  request.on('close', finish)
+  request.resume()
 }

@@ -50,27 +50,24 @@ async function askHttp2(
   })
 }
 
-/** Puts "bar" under "foo". The gateway takes bytes in base64. */
-const put = '{"key":"Zm9v","value":"YmFy"}'
-const requests: readonly (readonly [
-  method: string,
-  path: string,
-  body?: string,
-  headers?: Readonly<Record<string, string>>,
-])[] = [
-  ['GET', '/health'],
-  ['HEAD', '/health'],
-  ['GET', '/readyz?verbose'],
-  ['GET', '/version'],
-  ['DELETE', '/version'],
-  ['GET', '/'],
-  ['GET', '/', '', { accept: 'text/html' }],
-  ['GET', '/nope'],
-  ['POST', '/v3/kv/range', '{"key":"Zm9v"}'],
-  ['POST', '/v3/kv/range', '{'],
-  ['POST', '/v3/kv/put', put, { origin: 'http://evil.example' }],
-  ['POST', '/v3/lease/keepalive', '{"ID":1}{"ID":2}'],
-  ['POST', '/v3/nope', '{}'],
+/** The gateway takes bytes in base64. */
+const key = btoa('foo')
+const put = JSON.stringify({ key, value: btoa('bar') })
+
+const requests = [
+  { method: 'GET', path: '/health' },
+  { method: 'HEAD', path: '/health' },
+  { method: 'GET', path: '/readyz?verbose' },
+  { method: 'GET', path: '/version' },
+  { method: 'DELETE', path: '/version' },
+  { method: 'GET', path: '/' },
+  { method: 'GET', path: '/', headers: { accept: 'text/html' } },
+  { method: 'GET', path: '/nope' },
+  { method: 'POST', path: '/v3/kv/range', body: JSON.stringify({ key }) },
+  { method: 'POST', path: '/v3/kv/range', body: '{' },
+  { method: 'POST', path: '/v3/kv/put', body: put, headers: { origin: 'http://evil.example' } },
+  { method: 'POST', path: '/v3/lease/keepalive', body: '{"ID":1}{"ID":2}' },
+  { method: 'POST', path: '/v3/nope', body: '{}' },
 ]
 
 test('responses over HTTP/2 match those over HTTP/1.1', async () => {
@@ -78,7 +75,7 @@ test('responses over HTTP/2 match those over HTTP/1.1', async () => {
   const client = session(node.port)
   expect(await askHttp2(client, 'POST', '/v3/kv/put', put)).toMatchObject({ status: 200 })
 
-  for (const [method, path, body, headers] of requests) {
+  for (const { method, path, body, headers } of requests) {
     const { status, contentType, text } = await askHttp(node.port, method, path, body, headers)
     expect(await askHttp2(client, method, path, body, headers), `${method} ${path}`).toEqual({
       status,
@@ -86,9 +83,24 @@ test('responses over HTTP/2 match those over HTTP/1.1', async () => {
       text,
     })
   }
+  expect(node.complaints).toEqual([])
+})
 
-  expect((await askHttp2(client, 'GET', '/metrics')).text).toContain('process_cpu_seconds_total')
-  expect((await askHttp2(client, 'POST', '/v3/kv/put', 'x'.repeat(4_000_000))).status).toBe(413)
+test('the metrics are served over HTTP/2', async () => {
+  const node = await startedNode()
+
+  const { text } = await askHttp2(session(node.port), 'GET', '/metrics')
+
+  expect(text).toContain('process_cpu_seconds_total')
+  expect(node.complaints).toEqual([])
+})
+
+test('a body that is too large is refused over HTTP/2', async () => {
+  const node = await startedNode()
+
+  const { status } = await askHttp2(session(node.port), 'POST', '/v3/kv/put', 'x'.repeat(4_000_000))
+
+  expect(status).toBe(413)
   expect(node.complaints).toEqual([])
 })
 
@@ -107,7 +119,7 @@ test('a metrics port serves its endpoints over HTTP/2 too, but no RPCs', async (
 test('a watch sends each event at once on its own line, and ends when its client disconnects', async () => {
   const node = await startedNode()
   const client = session(node.port)
-  const body = '{"create_request":{"key":"Zm9v"}}'
+  const body = JSON.stringify({ create_request: { key } })
 
   // One watch over each version of HTTP.
   const http1 = request({ port: node.port, method: 'POST', path: '/v3/watch', agent: false })
@@ -120,9 +132,9 @@ test('a watch sends each event at once on its own line, and ends when its client
     const next = async (): Promise<unknown> => JSON.parse((await lines.next()).value ?? '') as unknown
     expect(await next()).toMatchObject({ result: { created: true } })
 
-    for (const value of ['YQ==', 'Yg==']) {
-      await askHttp(node.port, 'POST', '/v3/kv/put', `{"key":"Zm9v","value":"${value}"}`)
-      expect(await next()).toMatchObject({ result: { events: [{ kv: { key: 'Zm9v', value } }] } })
+    for (const value of [btoa('a'), btoa('b')]) {
+      await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key, value }))
+      expect(await next()).toMatchObject({ result: { events: [{ kv: { key, value } }] } })
     }
 
     expect(node.etcd.watches.watches.count).toBeGreaterThan(0)

@@ -2,49 +2,8 @@ import { isInstance } from 'synod/internal/core'
 import { TooMany } from 'synod/internal/wire'
 import { startDefaults } from '../config/start-settings.ts'
 import { jsonLimits, type JsonLimits } from '../config/decoding-limits.ts'
-
-/** A JSON value, with its position in the text. */
-export type JsonValue = JsonObject | JsonArray | JsonString | JsonLiteral
-
-/** Where a value is in the text. */
-interface Placed {
-  /** The offset of its first character. */
-  readonly at: number
-  /** The offset after its last character. */
-  readonly end: number
-}
-
-export interface JsonObject extends Placed {
-  readonly kind: 'object'
-  /** In order; a name may appear twice. */
-  readonly fields: readonly { readonly name: JsonString; readonly value: JsonValue }[]
-}
-
-interface JsonArray extends Placed {
-  readonly kind: 'array'
-  readonly elements: readonly JsonValue[]
-}
-
-interface JsonString extends Placed {
-  readonly kind: 'string'
-  readonly text: string
-}
-
-/**
- * A literal has no converted value, and must be read from the text at its position. A number may have more digits than
- * a JavaScript number can hold.
- */
-interface JsonLiteral extends Placed {
-  readonly kind: 'number' | 'boolean' | 'null'
-}
-
-/** The text is not JSON, or not the JSON of the expected message. */
-export class JsonError extends Error {
-  override readonly name = 'JsonError'
-}
-
-/** The start of protobuf error messages. It ends with a no-break space, as it does in etcd's responses. */
-export const protoErrorPrefix = 'proto:\u00a0'
+import { JsonError, position, protoErrorPrefix, shortened } from './json-error.ts'
+import type { JsonArray, JsonLiteral, JsonObject, JsonString, JsonValue } from './json-value.ts'
 
 /** No valid request nests deeper, although each level of a transaction takes three levels of JSON. */
 const depthMax = 1000
@@ -223,28 +182,4 @@ export class JsonReader {
     if (character === undefined) return new JsonError('unexpected EOF')
     return new JsonError(`invalid character '${String.fromCodePoint(character)}' ${where}`)
   }
-}
-
-const quotedLengthMax = 100
-
-/** Truncates text that is quoted in an error, since it may be megabytes long. */
-export function shortened(text: string): string {
-  return text.length <= quotedLengthMax ? text : `${text.slice(0, quotedLengthMax)}…`
-}
-
-/** Formats a position as `line 1:8`. Lines and columns start at 1, and a surrogate pair is one column. */
-export function position(source: string, at: number): string {
-  let line = 1
-  let column = 1
-  for (let i = 0; i < at; i++) {
-    const code = source.charCodeAt(i)
-    const isLowSurrogate = code >= 0xdc00 && code <= 0xdfff
-    if (code === lineFeed) {
-      line++
-      column = 1
-    } else if (!isLowSurrogate) {
-      column++
-    }
-  }
-  return `line ${line}:${column}`
 }

@@ -17,7 +17,7 @@ test('a connection is reused, and pipelined requests get their responses in orde
     const { text, closed } = await say(node.port, ask('/readyz').repeat(20) + ask('/nope') + ask('/livez'))
 
     expect(closed).toBe(false)
-    const statuses = text.match(/(?<=HTTP\/1\.1 )\d{3}/g)
+    const statuses = [...text.matchAll(/HTTP\/1\.1 (\d{3})/g)].map(([, status]) => status)
     const readyzStatuses = Array.from({ length: 20 }, () => '200')
     expect(statuses).toEqual([...readyzStatuses, '404', '200'])
   }))
@@ -25,7 +25,8 @@ test('a connection is reused, and pipelined requests get their responses in orde
 test('a request that waits for a lock is not mistaken for a stalled client', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode({}, { stallTimeoutMs: 50 }).start()
-    const lock = async (): Promise<{ text: string }> => askHttp(node.port, 'POST', '/v3/lock/lock', '{"name":"TA=="}')
+    const lockRequest = JSON.stringify({ name: btoa('L') })
+    const lock = async (): Promise<{ text: string }> => askHttp(node.port, 'POST', '/v3/lock/lock', lockRequest)
 
     const { key } = JSON.parse((await lock()).text)
     const waiting = lock()

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isError, simpleMembership } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
@@ -14,23 +14,12 @@ import { restoreDirectory } from '../snapshots/restore-directory.ts'
 import { describeSalvaged, memberOnDisk, salvageDirectory } from '../snapshots/salvage-directory.ts'
 import type { SalvagedData } from '../snapshots/salvage-directory.ts'
 import { writeSnapshot } from '../snapshots/write-snapshot.ts'
+import { completeName, incompleteName, replaceFiles } from './new-cluster-files.ts'
 
 // `--force-new-cluster` turns a surviving member into the only member of a new cluster, after the old one has lost its
-// quorum for good. The data directory may be a mount point, which cannot be renamed, so everything happens inside it:
-//
-// 1. The files of the new cluster are written to the subdirectory `new-cluster.tmp`.
-// 2. That directory is renamed to `new-cluster`. From here on, any start finishes the remaining steps.
-// 3. The old files move to the subdirectory `old-cluster-ID`. The file `identity` moves last.
-// 4. The new files move up into the data directory. The file `identity` moves first.
-//
-// After a crash, the two `identity` files show how far this got. While `new-cluster` still has its `identity`, step 4
-// has not begun, and an `identity` in the data directory is the old one, which means that step 3 is unfinished.
+// quorum for good. This file decides whether the flag applies, and writes the new cluster's files to a subdirectory of
+// the data directory. `replaceFiles` then swaps them with the old files, in a way that survives a crash.
 
-/** The subdirectory of step 1. */
-const incompleteName = 'new-cluster.tmp'
-/** The same subdirectory after step 2. */
-const completeName = 'new-cluster'
-const identityName = 'identity'
 /**
  * This file exists from a forced start until the next start without the flag. It holds the value of `--bump-revision`.
  */
@@ -44,7 +33,7 @@ const alreadyApplied = '--force-new-cluster was already applied to this director
 export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger): Promise<boolean> {
   const { directory } = config
   try {
-    // An earlier start may have been interrupted after step 2.
+    // An earlier start may have been interrupted after the new files were complete. If so, finish its work.
     await replaceFiles(directory, log)
 
     if (!config.forceNewCluster) {
@@ -97,7 +86,7 @@ function howToRepeat(directory: string): string {
   return `To force another new cluster, run \`${remove} ${quoted(join(directory, markerName))}\` and start the member again`
 }
 
-/** Lets the next `--force-new-cluster` take effect. */
+/** Removes the marker file, so that the next `--force-new-cluster` takes effect. */
 export function forgetForcedStart(directory: string): void {
   if (!existsSync(join(directory, markerName))) return
 
@@ -130,7 +119,7 @@ async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
   return data
 }
 
-/** Steps 1 and 2. */
+/** Writes the new cluster's files to a subdirectory, which is renamed when complete. `replaceFiles` installs them. */
 async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
   const { directory, engine, bumpRevision = 0 } = config
   const data = await salvageOwnData(config)
@@ -168,46 +157,4 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
     `--force-new-cluster: this member is now the only member of the new cluster ${cluster}. ` +
       `${[...describeSalvaged(data), ...bumped].join(' ')} Remove the flag, and add members with \`synod member add\``,
   )
-}
-
-/** Steps 3 and 4. Each rename is atomic, and they can be resumed after a crash. */
-async function replaceFiles(directory: string, log: Logger): Promise<void> {
-  const newFiles = join(directory, completeName)
-  if (!existsSync(newFiles)) return
-
-  const isBeforeStep4 = existsSync(join(newFiles, identityName))
-  if (isBeforeStep4) {
-    const hasOldIdentity = existsSync(join(directory, identityName))
-    if (hasOldIdentity) await setOldFilesAside(directory, log)
-    move(newFiles, directory, [identityName])
-  }
-
-  move(newFiles, directory, memberFilesIn(newFiles))
-  rmSync(newFiles, { recursive: true })
-  syncDirectory(directory)
-}
-
-/** Step 3. */
-async function setOldFilesAside(directory: string, log: Logger): Promise<void> {
-  const { cluster } = await memberOnDisk(directory)
-  const kept = join(directory, `old-cluster-${cluster}`)
-  mkdirSync(kept, { recursive: true, mode: 0o700 })
-  syncDirectory(directory)
-
-  move(directory, kept, memberFilesIn(directory))
-  move(directory, kept, [identityName])
-  log.info(`the files of the old cluster are kept in ${kept}; delete that directory when you no longer need it`)
-}
-
-/** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
-function memberFilesIn(directory: string): string[] {
-  const memberFile =
-    /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
-  return readdirSync(directory).filter((name) => memberFile.test(name))
-}
-
-function move(from: string, to: string, names: readonly string[]): void {
-  for (const name of names) renameSync(join(from, name), join(to, name))
-  syncDirectory(to)
-  syncDirectory(from)
 }

@@ -4,11 +4,12 @@ import { DiskError, simpleMembership } from 'synod/internal/core'
 import type { Halt, Logger, Membership, NodeId, Ports } from 'synod/internal/core'
 import { DirectoryUnusable, writeContact, writeContactWithKey } from 'synod/internal/member'
 import { askSeeds, resolveIdentity } from 'synod/internal/runtime'
-import type { AddressBook, Discovery, JoinFailure, PeerTls } from 'synod/internal/runtime'
+import type { AddressBook, Discovery, PeerTls } from 'synod/internal/runtime'
 import type { ServerConfig } from '../config/server-config.ts'
 import { CommandError } from '../base/exit.ts'
 import { hasSameMembers, memberWithKey, peerUrlsOf } from '../base/identity.ts'
 import { signerText, type SigningSettings } from '../config/signers.ts'
+import { explainJoinFailure } from './join-failure.ts'
 
 // A member's identity consists of its own ID and its cluster's ID. It is normally read from the data directory. On the
 // first start, the directory is empty, and there are two cases:
@@ -122,44 +123,6 @@ export function discoveryOf(
     // A Byzantine member could publish this member's peer URL as its own, so that two members have that URL. With PBFT,
     // a member's ID is derived from its public key, which tells the two apart.
     isSelf: (id) => key !== undefined && id === memberWithKey(signerText(key)),
-  }
-}
-
-function explainJoinFailure(
-  failure: JoinFailure,
-  { name, directory, engine, self: { peerUrl } }: ServerConfig,
-): string {
-  switch (failure.code) {
-    case 'no-seeds':
-      return (
-        '--initial-cluster-state is existing, but --initial-cluster names no other member: name at least one running member, ' +
-        `as in ${name}=${peerUrl},other=http://host:2380`
-      )
-    case 'no-agreement':
-      return `cannot get the membership from any member in --initial-cluster:\n${failure.failures.join('\n')}`
-    case 'several-clusters':
-      return (
-        'the members in --initial-cluster belong to different clusters: stop those that are left over from before a ' +
-        `recovery, or leave them out of --initial-cluster:\n${failure.seeds.join('\n')}`
-      )
-    case 'not-added': {
-      const unreachable = failure.failures.join('\n')
-      const retry =
-        unreachable === '' ? '' : `\nif it was just added, start it again when these members respond:\n${unreachable}`
-      return (
-        `cluster ${failure.cluster} has no member at ${peerUrl} (--initial-advertise-peer-urls): add it first, with ` +
-        `synod member add ${name} --peer-urls ${peerUrl} --endpoints …${retry}`
-      )
-    }
-    case 'other-engine': {
-      const { cluster, protocol } = failure
-      return `cluster ${cluster} uses the engine ${protocol}, but this member is set to ${engine}: start it with --engine=${protocol}`
-    }
-    case 'other-disk':
-      return (
-        `--data-dir ${directory} holds no data, but member ${failure.self} (${peerUrl}) has run before with another disk: ` +
-        `if that disk is lost, remove the member and add it again (synod member remove ${failure.self})`
-      )
   }
 }
 

@@ -43,9 +43,10 @@ test('a joining member identifies an initial member by its original key, whateve
 test('a joining member recognizes its own ID by its key', () => {
   const noTls = undefined
   const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, noTls)
-  const ids = ['liar', 'new'].map((name) => memberWithKey(signerText(keyOf(name))))
+  const idOf = (name: string): string => memberWithKey(signerText(keyOf(name)))
 
-  expect(ids.map((id) => discovery.isSelf(id))).toEqual([false, true])
+  expect(discovery.isSelf(idOf('liar'))).toBe(false)
+  expect(discovery.isSelf(idOf('new'))).toBe(true)
 })
 
 test('a moved member refuses the directory of a member with another key', () => {

@@ -3,7 +3,7 @@ import type { Logger, Membership, NodeId } from 'synod/internal/core'
 import { conditions, readContact, type Condition } from 'synod/internal/member'
 import { startInterval } from 'synod/internal/runtime'
 import { alarmTypes } from 'synod/internal/store'
-import type { Alarm, Role, User } from 'synod/internal/store'
+import type { Alarm } from 'synod/internal/store'
 import { hexadecimal } from '../base/identity.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import type { Needs } from '../etcd/parts.ts'
@@ -11,6 +11,7 @@ import { LeaderLog } from './leader-log.ts'
 import type { Connections } from './leader-log.ts'
 import type { PeerWatch } from '../etcd/cluster/peer-watch.ts'
 import { SideJob } from '../base/side-job.ts'
+import { authChanges, authStateOf, type AuthState } from './auth-changes.ts'
 
 /** Polling keeps this work off the write path. */
 const intervalMs = 100
@@ -58,7 +59,7 @@ export class EventLog {
     this.peers = etcd.peers
     this.initialNames = new Map(config.cluster.members.map(({ node, name }) => [node, name]))
     this.lastMembership = member.replica.status.committedMembership
-    this.lastAuth = authStateOf(member)
+    this.lastAuth = authStateOf(member.store)
     this.lastAlarms = member.store.alarms.list
     this.lastCompacted = member.store.compacted
 
@@ -105,7 +106,7 @@ export class EventLog {
     if (enabled === this.lastAuth.enabled && revision === this.lastAuth.revision) return
 
     const before = this.lastAuth
-    this.lastAuth = authStateOf(this.member)
+    this.lastAuth = authStateOf(this.member.store)
     for (const change of authChanges(before, this.lastAuth)) log.info(change, { authRevision: revision })
   }
 
@@ -182,7 +183,8 @@ export class EventLog {
       const newContact = readContact(after.contacts[id])
       const oldUrls = oldContact.peerUrls.join()
       const newUrls = newContact.peerUrls.join()
-      const fields = { member: id, peerUrls: newUrls || oldUrls }
+      // A removed member has only its old URLs.
+      const fields = { member: id, peerUrls: newUrls === '' ? oldUrls : newUrls }
       const isLearner = after.learners.includes(id)
 
       if (!newIds.includes(id)) {
@@ -206,59 +208,4 @@ export class EventLog {
 /** The entries of `alarms` that `others` does not have. An alarm is identified by its type and its member. */
 function alarmsNotIn(alarms: readonly Alarm[], others: readonly Alarm[]): Alarm[] {
   return alarms.filter((entry) => !others.some(({ alarm, member }) => alarm === entry.alarm && member === entry.member))
-}
-
-/** A copy of the users and roles. `revision` rises with each change to them. */
-interface AuthState {
-  readonly enabled: boolean
-  readonly revision: number
-  readonly users: ReadonlyMap<string, User>
-  readonly roles: ReadonlyMap<string, Role>
-}
-
-function authStateOf({ store }: WatchedMember): AuthState {
-  const { enabled, revision, users, roles } = store.users
-  return { enabled, revision, users: new Map(users), roles: new Map(roles) }
-}
-
-/** Reports only names, never passwords or keys. */
-function authChanges(before: AuthState, after: AuthState): string[] {
-  const changes = [
-    ...differences('role', before.roles, after.roles, changedRoleParts),
-    ...differences('user', before.users, after.users, changedUserParts),
-  ]
-  if (before.enabled !== after.enabled) changes.push(`${after.enabled ? 'enabled' : 'disabled'} authentication`)
-
-  // The revision has risen, but nothing differs if a change was undone between two checks.
-  return changes.length > 0 ? changes : ['users or roles were changed, with no net effect']
-}
-
-function changedRoleParts(old: Role, current: Role): string[] {
-  return old === current || JSON.stringify(old) === JSON.stringify(current) ? [] : ['permissions']
-}
-
-function changedUserParts(old: User, current: User): string[] {
-  const parts: string[] = []
-  // `since` is the auth revision at which the password was set.
-  if (old.since !== current.since) parts.push('password')
-  if (old.roles.join() !== current.roles.join()) parts.push('roles')
-  return parts
-}
-
-/** Describes which users or roles were added, deleted or changed. */
-function differences<Item>(
-  kind: string,
-  before: ReadonlyMap<string, Item>,
-  after: ReadonlyMap<string, Item>,
-  changedParts: (old: Item, current: Item) => string[],
-): string[] {
-  const names = new Set([...before.keys(), ...after.keys()])
-  return [...names].flatMap((name) => {
-    const old = before.get(name)
-    const current = after.get(name)
-    const title = `${kind} ${JSON.stringify(name)}`
-    if (old === undefined) return `added ${title}`
-    if (current === undefined) return `deleted ${title}`
-    return changedParts(old, current).map((part) => `changed the ${part} of ${title}`)
-  })
 }

@@ -11,11 +11,11 @@ import { SlowLog } from './slow-log.ts'
 /** A slow log on a fake clock, with the warnings that it has written. */
 class SlowLogFixture {
   now = 1000
-  readonly warnings: [string, object | undefined][] = []
+  readonly warnings: { message: string; fields: object | undefined }[] = []
   readonly log: SlowLog
 
   constructor(thresholds = { slowRequestThreshold: 100, slowSyncThreshold: 50 }) {
-    const warn = (message: string, fields?: object): void => void this.warnings.push([message, fields])
+    const warn = (message: string, fields?: object): void => void this.warnings.push({ message, fields })
     const silent = (): void => undefined
     this.log = new SlowLog(thresholds, { debug: silent, info: silent, warn, error: silent }, () => this.now)
   }
@@ -35,8 +35,11 @@ test('a slow write is logged with a time breakdown, including the local sync', (
   fixture.write({ waiting: 10, replication: 120, apply: 5 })
 
   expect(fixture.warnings).toEqual([
-    ['slow sync of the journal', { ms: 80 }],
-    ['slow write', { ms: 135, operations: 3, bytes: 60, waiting: 10, replication: 120, sync: 80, apply: 5 }],
+    { message: 'slow sync of the journal', fields: { ms: 80 } },
+    {
+      message: 'slow write',
+      fields: { ms: 135, operations: 3, bytes: 60, waiting: 10, replication: 120, sync: 80, apply: 5 },
+    },
   ])
 })
 
@@ -56,11 +59,11 @@ test('logs at most once a second, with the count and the longest of the suppress
   fixture.now += 1000
   fixture.write({ waiting: 150, replication: 0, apply: 0 })
   expect(fixture.warnings).toHaveLength(2)
-  expect(fixture.warnings[1]?.[1]).toMatchObject({ ms: 150, suppressed: 2, longest: 400 })
+  expect(fixture.warnings[1]?.fields).toMatchObject({ ms: 150, suppressed: 2, longest: 400 })
 
   fixture.now += 1000
   fixture.write({ waiting: 160, replication: 0, apply: 0 })
-  expect(fixture.warnings[2]?.[1]).not.toHaveProperty('suppressed')
+  expect(fixture.warnings[2]?.fields).not.toHaveProperty('suppressed')
 })
 
 test('reads that shared a leader confirmation are logged together', () => {
@@ -74,7 +77,9 @@ test('reads that shared a leader confirmation are logged together', () => {
     reads: 7,
   })
 
-  expect(fixture.warnings).toEqual([['slow read', { ms: 300, operations: 7, waiting: 10, leader: 250, apply: 40 }]])
+  expect(fixture.warnings).toEqual([
+    { message: 'slow read', fields: { ms: 300, operations: 7, waiting: 10, leader: 250, apply: 40 } },
+  ])
 })
 
 test('a threshold of 0 turns it off', () => {
@@ -94,7 +99,10 @@ test('failed requests are logged with their reason, except during shutdown', () 
 
   // The first is ignored, and the third is suppressed because it follows the second within a second.
   expect(fixture.warnings).toEqual([
-    ['requests failed without an answer', { why: 'no answer in time', code: 'timeout', certain: false }],
+    {
+      message: 'requests failed without an answer',
+      fields: { why: 'no answer in time', code: 'timeout', certain: false },
+    },
   ])
 })
 
@@ -104,8 +112,8 @@ test('a member on a real disk logs writes, reads and syncs, but no values', asyn
   const client = new EtcdClient(node.port)
   const secret = Buffer.from('open-sesame').toString('base64')
 
-  await client.call('KV/Put', { key: 'aw==', value: secret })
-  await client.call('KV/Range', { key: 'aw==' })
+  await client.call('KV/Put', { key: btoa('k'), value: secret })
+  await client.call('KV/Range', { key: btoa('k') })
   client.close()
   await node.stop()
 

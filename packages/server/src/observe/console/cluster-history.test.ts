@@ -33,13 +33,15 @@ test('the history records each change once, starts after the member has connecte
   recordAt(9000, healthy)
   recordAt(60_000, { ...healthy, silent: ['c'] })
   recordAt(70_000, { ...healthy, leader: 'b', term: 2, silent: ['c'] })
-  expect(history.list().map(({ ago, leader, silent }) => [ago, leader, silent.length])).toEqual([
-    [70_000, 'a', 0],
-    [10_000, 'a', 1],
-    [0, 'b', 1],
+  expect(history.list()).toMatchObject([
+    { ago: 70_000, leader: 'a', silent: [] },
+    { ago: 10_000, leader: 'a', silent: ['c'] },
+    { ago: 0, leader: 'b', silent: ['c'] },
   ])
 
-  // An hour after 65,000 ms, only the entry that was current then and those after it are left.
-  recordAt(3_665_000, healthy)
-  expect(history.list().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
+  // The last hour now begins at 65,000 ms. Only the entry that was current then and those after it are left.
+  const hourMs = 3_600_000
+  recordAt(65_000 + hourMs, healthy)
+  const recordedTimes = history.list().map(({ ago }) => now - ago)
+  expect(recordedTimes).toEqual([60_000, 70_000, now])
 })

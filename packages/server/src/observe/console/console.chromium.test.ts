@@ -10,9 +10,12 @@ import { synodVersion } from '../../base/version.ts'
 // Goal: the console works for an operator with a dead member, a developer who edits a value, and a restricted reader,
 // on desktop and phone, by pointer and keyboard. Method: a real member's page in a real browser, under its content
 // security policy.
+//
+// The tests are in one file because they share a build of the page, a browser and a cluster, which are slow to start.
 // The cluster has three members, and `cluster.ask(n, method, request)` calls the API of member n.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
+/** HTML that would load an image and run a script if the page failed to escape it. */
 const hostile = '<img src="http://evil.example/x" onerror="alert(1)">'
 const config = '{"replicas":3,"id":12345678901234567890}'
 
@@ -25,12 +28,9 @@ beforeAll(async () => {
   browser = await chromium.launch(chromiumOptions())
 
   cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)
-  const entries = [
-    ['services/billing/production/config', config],
-    ['services/billing/staging/config', '{}'],
-    [hostile, hostile],
-  ] as const
-  for (const [key, value] of entries) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64(value) })
+  await put('services/billing/production/config', config)
+  await put('services/billing/staging/config', '{}')
+  await put(hostile, hostile)
   await cluster.ask(1, 'KV/Put', { key: base64('binary'), value: Buffer.from([0, 1, 255]).toString('base64') })
 })
 
@@ -39,11 +39,9 @@ afterAll(async () => {
   await cluster.stop()
 })
 
-const screens = [
-  { name: 'a large screen', width: 1440, height: 900, colorScheme: 'light' },
-  { name: 'a telephone', width: 390, height: 844, colorScheme: 'dark' },
-] as const
-const [, phone] = screens
+const desktop = { name: 'a large screen', width: 1440, height: 900, colorScheme: 'light' } as const
+const phone = { name: 'a telephone', width: 390, height: 844, colorScheme: 'dark' } as const
+const screens = [desktop, phone] as const
 
 type Screen = (typeof screens)[number]
 
@@ -52,7 +50,7 @@ type Screen = (typeof screens)[number]
  * and fit the screen's width. `allowsRefusals` tolerates the failed requests that a test provokes.
  */
 async function open({
-  screen = screens[0],
+  screen = desktop,
   member = 1,
   allowsRefusals = false,
   path = 'keys',
@@ -84,6 +82,12 @@ async function open({
   return page
 }
 
+/** Writes a key as another client would, without the page. */
+async function put(key: string, value: string): Promise<void> {
+  await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64(value) })
+}
+
+/** Reads a key without the page. Returns '' if it does not exist. */
 async function valueOf(key: string): Promise<string> {
   const { kvs } = (await cluster.ask(1, 'KV/Range', { key: base64(key) })) as { kvs?: { value: string }[] }
   return Buffer.from(kvs?.[0]?.value ?? '', 'base64').toString()
@@ -119,20 +123,23 @@ describe.each(screens)('on $name', (screen) => {
     await page.getByLabel('Value').fill('on')
 
     // Another client creates the same key first.
-    await cluster.ask(1, 'KV/Put', { key: base64(name), value: base64('theirs') })
+    await put(name, 'theirs')
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByText('a key with this name already exists').waitFor()
 
     await page.getByLabel('Key', { exact: true }).fill(`${name}/new`)
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByRole('button', { name: 'Edit' }).waitFor()
-    expect([await valueOf(name), await valueOf(`${name}/new`)]).toEqual(['theirs', 'on'])
+    expect(await valueOf(name)).toBe('theirs')
+    expect(await valueOf(`${name}/new`)).toBe('on')
   })
 
   test('text is shown as text, and binary values are marked', async () => {
     const page = await open({ screen })
     await page.getByLabel('Prefix').fill('<img')
-    await page.getByRole('link', { name: hostile.slice(0, hostile.lastIndexOf('/') + 1), exact: true }).waitFor()
+    // The key contains slashes, so the list shows it as a folder.
+    const folder = hostile.slice(0, hostile.lastIndexOf('/') + 1)
+    await page.getByRole('link', { name: folder, exact: true }).waitFor()
 
     await page.getByLabel('Prefix').fill('bin')
     await page.getByRole('link', { name: 'binary' }).click()
@@ -150,7 +157,9 @@ test('the cluster view shows the revision, member IDs and the times of events', 
 
   await page.getByText(`at revision ${Number(header.revision).toLocaleString('en')}.`).waitFor()
   const ids = await page.locator('.member-id').allTextContents()
-  expect(new Set(ids.filter((id) => /^[\da-f]+$/.test(id))).size).toBe(3)
+  const hexadecimalIds = new Set(ids.filter((id) => /^[\da-f]+$/.test(id)))
+  expect(hexadecimalIds.size).toBe(3)
+  // A time of day with its zone, such as "12:34:56 UTC".
   expect(await page.locator('.events time').first().textContent()).toMatch(/^\d\d:\d\d:\d\d \S+$/)
 })
 
@@ -158,7 +167,7 @@ test.each([true, false])(
   'a colored value is copied and downloaded as stored (with execCommand: %s)',
   async (hasCommand) => {
     const value = `{"id":12345678901234567890,"hasCommand":${hasCommand}}`
-    await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64(value) })
+    await put('exported/app.json', value)
     const page = await open()
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
     // Leave the page only one of its two ways to copy.
@@ -177,10 +186,11 @@ test.each([true, false])(
       page.waitForEvent('download'),
       page.getByRole('button', { name: 'Download' }).click(),
     ])
-    expect([file.suggestedFilename(), readFileSync(await file.path(), 'utf8')]).toEqual(['app.json', value])
+    expect(file.suggestedFilename()).toBe('app.json')
+    expect(readFileSync(await file.path(), 'utf8')).toBe(value)
 
     // A new value removes the notice, but leaves the focus where it is.
-    await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64('changed') })
+    await put('exported/app.json', 'changed')
     await page.getByText('Copied.').waitFor({ state: 'detached' })
     expect(await page.evaluate('document.activeElement.textContent')).toBe('Download')
   },
@@ -188,23 +198,27 @@ test.each([true, false])(
 
 test.each(screens)('a key of 10,000 characters hides neither its value nor the next key on $name', async (screen) => {
   const long = 'long'.repeat(2500)
-  await cluster.ask(1, 'KV/Put', { key: base64(long), value: base64('its value') })
-  await cluster.ask(1, 'KV/Put', { key: base64('longer'), value: base64('') })
+  await put(long, 'its value')
+  await put('longer', '')
   const page = await open({ screen })
 
   await page.getByLabel('Prefix').fill('long')
   const top = async (place: Locator): Promise<number> => (await place.boundingBox())?.y ?? NaN
   const row = page.getByRole('link', { name: long })
-  expect((await top(page.getByRole('link', { name: 'longer' }))) - (await top(row))).toBeLessThan(100)
+  const nextRow = page.getByRole('link', { name: 'longer' })
+  const pixelsToNextRow = (await top(nextRow)) - (await top(row))
+  expect(pixelsToNextRow).toBeLessThan(100)
 
   await row.click()
   const value = page.getByText('its value', { exact: true })
-  expect((await top(value)) - (await top(page.locator('.entry h2')))).toBeLessThan(200)
+  const heading = page.locator('.entry h2')
+  const pixelsToValue = (await top(value)) - (await top(heading))
+  expect(pixelsToValue).toBeLessThan(200)
 })
 
 test('by keyboard alone: a value that another client changes meanwhile is not lost, and a deletion asks once', async () => {
   const page = await open()
-  await cluster.ask(1, 'KV/Put', { key: base64('note'), value: base64('mine') })
+  await put('note', 'mine')
   const press = async (...keys: string[]): Promise<void> => {
     for (const key of keys) await page.keyboard.press(key)
   }
@@ -225,7 +239,7 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
   await page.keyboard.type('all ')
 
   // Another client writes while the edit is open.
-  await cluster.ask(1, 'KV/Put', { key: base64('note'), value: base64('theirs') })
+  await put('note', 'theirs')
   await page.getByText('Another client has changed this value. It is now:').waitFor()
   expect(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled()).toBe(true)
   expect(await valueOf('note')).toBe('theirs')
@@ -250,11 +264,12 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
 
 test('the old value is never shown as “Saved”, however slowly the new one loads', async () => {
   const page = await open()
-  await cluster.ask(1, 'KV/Put', { key: base64('slow'), value: base64('old') })
+  await put('slow', 'old')
 
   await page.getByLabel('Prefix').fill('slow')
   await page.getByRole('link', { name: 'slow' }).click()
   await page.getByRole('button', { name: 'Edit' }).click()
+  // From now on, delay every read of the page.
   await page.route(/kv\/range/, async (route) => {
     await new Promise((resolve) => setTimeout(resolve, 500))
     await route.continue()
@@ -293,7 +308,7 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
 })
 
 test('an unsaved edit survives a visit to another key and another view', async () => {
-  for (const key of ['draft/one', 'draft/two']) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64('1') })
+  for (const key of ['draft/one', 'draft/two']) await put(key, '1')
   const page = await open({ path: 'keys?key=draft/one' })
 
   await page.getByRole('button', { name: 'Edit' }).click()
@@ -310,10 +325,10 @@ test('an unsaved edit survives a visit to another key and another view', async (
 })
 
 test('the history shows every changed line, and restores an old value or a deleted key', async () => {
+  /** 80 numbered lines. Every tenth begins with `mark`, so two such texts differ in eight lines. */
   const text = (mark: string): string =>
     Array.from({ length: 80 }, (_, i) => `${i % 10 === 0 ? mark : 'line'} ${i}`).join('\n')
-  for (const mark of ['old', hostile])
-    await cluster.ask(1, 'KV/Put', { key: base64('lines'), value: base64(text(mark)) })
+  for (const mark of ['old', hostile]) await put('lines', text(mark))
   const page = await open({ path: 'keys?key=lines' })
 
   const added = page.locator('.diff').first().locator('.added')
@@ -329,9 +344,12 @@ test('the history shows every changed line, and restores an old value or a delet
   expect(await valueOf('lines')).toBe(text('old'))
 
   // A deleted key can be restored from a revision at which it existed.
-  const { header } = await cluster.ask(1, 'KV/DeleteRange', { key: base64('lines') })
+  const deletion = (await cluster.ask(1, 'KV/DeleteRange', { key: base64('lines') })) as {
+    header: { revision: string }
+  }
+  const revisionBeforeDeletion = Number(deletion.header.revision) - 1
   await page.reload()
-  await page.getByLabel('enter a revision').fill(String(Number(Object(header).revision) - 1))
+  await page.getByLabel('enter a revision').fill(String(revisionBeforeDeletion))
   await page.getByRole('button', { name: 'Show history' }).click()
   await restore()
   await page.getByText('Restored.').waitFor()
@@ -339,9 +357,9 @@ test('the history shows every changed line, and restores an old value or a delet
 })
 
 test('the views for leases, load, backups and users fit on a phone, and show names as text', async () => {
-  await cluster.ask(1, 'Lease/LeaseGrant', { TTL: 600, ID: 255 })
+  await cluster.ask(1, 'Lease/LeaseGrant', { TTL: 600, ID: 0xff })
   // A key that ends with its lease's ID in hexadecimal is shown as a lock.
-  await cluster.ask(1, 'KV/Put', { key: base64(`${hostile}/ff`), value: base64(hostile), lease: 255 })
+  await cluster.ask(1, 'KV/Put', { key: base64(`${hostile}/ff`), value: base64(hostile), lease: 0xff })
   await cluster.ask(1, 'Auth/RoleAdd', { name: hostile })
   const page = await open({ screen: phone, path: 'leases' })
 
@@ -409,7 +427,7 @@ test('a reader sees only the permitted keys', async () => {
   await page.getByText('Log in to see this cluster').waitFor()
 
   // The next test shares the cluster, and needs authentication off.
-  const { token } = Object(await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
+  const { token } = (await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
     token: string
   }
   await client.call('Auth/AuthDisable', {}, { token })
@@ -417,7 +435,7 @@ test('a reader sees only the permitted keys', async () => {
 
 test('one dead member of three is a warning, and two are an outage, in color, title and icon', async () => {
   const dead = await cluster.leader()
-  const [first = 0, second = 0] = [1, 2, 3].filter((number) => number !== dead)
+  const [secondDead = 0, survivor = 0] = [1, 2, 3].filter((number) => number !== dead)
   const restart = async (): Promise<void> => {
     await Promise.all(cluster.members.filter(({ running }) => !running).map(async (member) => member.start()))
   }
@@ -426,7 +444,7 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   // One member is down.
   await cluster.member(dead).stop()
   // A member serves its own copy in an outage only if it has caught up once. A write through it ensures that.
-  await cluster.until(async () => 'header' in (await cluster.ask(second, 'KV/Put', { key: base64('late') })))
+  await cluster.until(async () => 'header' in (await cluster.ask(survivor, 'KV/Put', { key: base64('late') })))
 
   // The new leader's page shows the dead member, and the lag and release of the remaining follower.
   const member = await cluster.leader()
@@ -435,7 +453,7 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   await leaderPage.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
   await leaderPage.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
 
-  const page = await open({ member: second, allowsRefusals: true, path: 'cluster' })
+  const page = await open({ member: survivor, allowsRefusals: true, path: 'cluster' })
   const expectLevel = async (level: string, headline: string, title: string): Promise<void> => {
     await page.locator(`.banner.${level}`).getByRole('heading', { name: headline }).waitFor()
     await page.locator(`link[rel=icon][href*="/${level}-"]`).waitFor({ state: 'attached' })
@@ -444,14 +462,15 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   await expectLevel('warning', `m${dead} is unreachable`, 'Warning: ')
 
   // Two are down, and keys can still be read from the survivor's own copy.
-  await cluster.member(first).stop()
+  await cluster.member(secondDead).stop()
   await expectLevel('outage', 'No quorum: writes fail', 'OUTAGE: No quorum')
   await page.getByRole('link', { name: 'Keys' }).click()
   await page.getByRole('link', { name: 'late' }).waitFor()
 
-  await cluster.member(second).stop()
-  await expectLevel('outage', `No connection to m${second}`, 'OUTAGE: No connection')
+  // The member that serves the page is down too.
+  await cluster.member(survivor).stop()
+  await expectLevel('outage', `No connection to m${survivor}`, 'OUTAGE: No connection')
 
   await restart()
-  await expectLevel('ok', 'All 3 members are up', `m${second}`)
+  await expectLevel('ok', 'All 3 members are up', `m${survivor}`)
 })

@@ -1,10 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import type { MethodCounters } from 'synod/internal/grpc'
-import type { Store } from 'synod/internal/store'
 import { backupState } from '../../backups/backup-state.ts'
 import type { ScheduledBackups } from '../../backups/scheduled-backups.ts'
-import type { BackupSettings } from '../../config/backup-settings.ts'
-import { messageOf } from '../../base/exit.ts'
 import type { CallCredentials } from '../../etcd/auth/access.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import { afterMeasuring } from '../../etcd/maintenance/size-in-use.ts'
@@ -16,12 +13,12 @@ import type { Gateway } from '../../http/gateway.ts'
 import type { ConsolePages } from '../../http/pages.ts'
 import { builtSite, siteHeaders } from '../../http/site.ts'
 import { statusOf } from '../../http/status.ts'
-import { enums } from '../../proto/schema.ts'
 import { ClusterReport, type ClusterSources } from './cluster-report.ts'
 import { leaseReport } from './lease-report.ts'
 import { refusalOfCall, refusalOfPage } from './origin.ts'
 import { RequestRates } from './request-rates.ts'
 import { SideJob } from '../../base/side-job.ts'
+import { backupReport, userReport } from './admin-reports.ts'
 
 const sampleIntervalMs = 500
 
@@ -150,9 +147,10 @@ class Console implements ConsolePages {
 
     // The caller has no `user` if authentication is disabled, or the credentials are not valid.
     const caller = etcd.access.callerOf(credentials)
+    const loggedIn = caller !== undefined && 'user' in caller ? { user: caller.user } : {}
     answerJson(exchange, 200, {
       ...this.report.current(),
-      ...(caller !== undefined && 'user' in caller && { user: caller.user }),
+      ...loggedIn,
       mayWrite: this.mayWrite,
       backups: backupState(backups),
       rates: this.rates.samples(),
@@ -181,48 +179,4 @@ class Console implements ConsolePages {
 /** The credentials of an HTTP request, in the form in which a gRPC call presents them. */
 function credentialsOf(exchange: Exchange): CallCredentials {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
-}
-
-/** This member's schedule and files. The backup command is left out, because it may contain credentials. */
-async function backupReport(
-  settings: BackupSettings | undefined,
-  backups: ScheduledBackups | undefined,
-): Promise<object> {
-  if (settings === undefined || backups === undefined) return {}
-
-  const { directory, intervalMs, keep } = settings
-  const listed = await backups.files().then(
-    (files) => ({ files }),
-    (error: unknown) => ({ files: [], listError: messageOf(error) }),
-  )
-
-  const { lastSuccess, lastError, failures, dueAt } = backups
-  return {
-    schedule: { directory, intervalMs, keep, now: Date.now(), lastSuccess, lastError, failures, dueAt, ...listed },
-  }
-}
-
-/**
- * All users and roles, sorted by name, without the password hashes. Permissions have the same form as in the JSON
- * gateway, which is the reason for the field name `range_end`.
- */
-function userReport({ users: { enabled, users, roles } }: Store): object {
-  // The names of the permission types, indexed by their numbers.
-  const types = Object.keys(enums['authpb.Permission.Type'])
-  return {
-    enabled,
-    users: byName(users).map(({ name, roles: granted, noPassword }) => ({ name, roles: granted, noPassword })),
-    roles: byName(roles).map(({ name, permissions }) => ({
-      name,
-      permissions: permissions.map(({ type, key, rangeEnd }) => ({
-        permType: types[type],
-        key: Buffer.from(key).toString('base64'),
-        range_end: Buffer.from(rangeEnd).toString('base64'),
-      })),
-    })),
-  }
-}
-
-function byName<Named extends { readonly name: string }>(all: ReadonlyMap<string, Named>): Named[] {
-  return [...all.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }

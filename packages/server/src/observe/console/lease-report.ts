@@ -35,6 +35,7 @@ interface Contender {
 
 /** Reports the leases, oldest first, whose ID or one of whose keys contains `search`, and the locks that match it. */
 export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, search: string): object {
+  // Convert the search to the store's text form, in which the keys are compared.
   const wanted = Buffer.from(search).toString('latin1')
   const scanned = scanLeases(store)
 

@@ -23,7 +23,8 @@ function nameIn(host: string): string {
  */
 export function refusalOfPage(request: Request, advertisedNames: ReadonlySet<string>): string | undefined {
   const name = nameIn(hostOf(request))
-  if (isIP(name) === 0 && name !== 'localhost' && !advertisedNames.has(name))
+  const canBeRebound = isIP(name) === 0 && name !== 'localhost'
+  if (canBeRebound && !advertisedNames.has(name))
     return "the console is not served under this host name: use the member's IP address, or add the name to --advertise-client-urls"
 
   // Browsers say in this header which site has made the request. `none` means that the user has, as from a bookmark.

@@ -7,8 +7,8 @@ import type { Scraped } from '../../../test/fixtures/read-metrics.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'
 
-// Goal: etcd's dashboards and alerts work with Synod. Method: run operations and failures on three real members, and
-// parse their metrics as Prometheus does.
+// etcd's dashboards and alerts work with Synod. Three real members run one workload (`runWorkload`), and the tests
+// check their metrics, parsed as Prometheus does. The tests are in one file because the cluster is slow to start.
 
 /** The metrics that etcd's official dashboards and alerts (its "mixin") use. */
 const mixin = [
@@ -83,6 +83,11 @@ function metricsOf(number: number): Scraped {
   return found
 }
 
+/** The workload's successful writes: 20 puts, a deletion and a transaction. */
+const writeCount = 22
+/** An empty store is at revision 1. */
+const finalRevision = 1 + writeCount
+
 /** Makes the calls that the tests count: 20 puts, one that is too large, and one or two calls of other methods. */
 async function runWorkload(): Promise<void> {
   const { client, url } = cluster.member(clientMember)
@@ -108,8 +113,10 @@ beforeAll(async () => {
     // On a busy machine, an election may be in progress.
     const leaders = metrics.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
     const knowLeader = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
-    // The store begins at revision 1, and the workload has 22 successful writes.
-    const haveApplied = metrics.every((scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === 23)
+    const haveApplied = metrics.every(
+      (scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === finalRevision,
+    )
+    // Each member has two peers.
     const haveRoundTrips = metrics.every(
       (scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2,
     )
@@ -150,12 +157,12 @@ test('every etcd metric is present with its type, or omitted for a listed reason
     return isLeftOut ? actualType !== undefined : actualType !== type
   })
   expect(wrong).toEqual([])
+})
 
+test('each reason to omit metrics applies to one that etcd has', () => {
   for (const [why, pattern] of Object.entries(leftOut)) {
-    expect(
-      etcdMetrics.some(([name]) => pattern.test(name)),
-      why,
-    ).toBe(true)
+    const isUsed = etcdMetrics.some(([name]) => pattern.test(name))
+    expect(isUsed, why).toBe(true)
   }
 })
 
@@ -182,26 +189,40 @@ test('committed entries are synced and applied', () => {
     expect(scraped.value('etcd_disk_wal_fsync_duration_seconds_sum')).toBeLessThan(60)
     expect(scraped.value('etcd_disk_wal_write_bytes_total')).toBeGreaterThan(1000)
     expect(scraped.value('etcd_disk_backend_commit_duration_seconds_count')).toBeGreaterThanOrEqual(2)
+  }
+  expect(metricsOf(clientMember).sum('synod_batch_operations_sum')).toBeGreaterThanOrEqual(writeCount)
+})
 
-    // The cluster can lose one member. Each of the three members has one condition, whose sample is 1.
-    expect([scraped.value('synod_failures_tolerated'), scraped.sum('synod_member_condition')]).toEqual([1, 3])
+test('the cluster tolerates one failure, and each member has one condition', () => {
+  for (const scraped of metrics) {
+    expect(scraped.value('synod_failures_tolerated')).toBe(1)
+    // The sample of a member's current condition is 1, so the sum counts the members.
+    expect(scraped.sum('synod_member_condition')).toBe(3)
+  }
+})
 
+test('the store counts its writes', () => {
+  for (const scraped of metrics) {
     // The puts include the one in the transaction.
     expect(scraped.value('etcd_mvcc_put_total')).toBe(21)
     expect(scraped.value('etcd_mvcc_delete_total')).toBe(1)
-    expect(scraped.value('etcd_debugging_mvcc_current_revision')).toBe(23)
+    expect(scraped.value('etcd_debugging_mvcc_current_revision')).toBe(finalRevision)
+  }
+})
 
+test("the store's size and quota, and the process's memory, are reported", () => {
+  for (const scraped of metrics) {
     expect(scraped.value('etcd_mvcc_db_total_size_in_bytes')).toBeGreaterThan(100)
     const defaultQuotaBytes = 2 ** 31
     expect(scraped.value('etcd_server_quota_backend_bytes')).toBe(defaultQuotaBytes)
     expect(scraped.value('process_resident_memory_bytes')).toBeGreaterThan(2 ** 20)
   }
-  expect(metricsOf(clientMember).sum('synod_batch_operations_sum')).toBeGreaterThanOrEqual(22)
 })
 
 test('calls are counted by method and outcome, those over HTTP/1.1 too', () => {
+  const scraped = metricsOf(clientMember)
   const handled = (method: string, code: string): number =>
-    metricsOf(clientMember).value('grpc_server_handled_total', {
+    scraped.value('grpc_server_handled_total', {
       grpc_method: method,
       grpc_code: code,
       grpc_service: 'etcdserverpb.KV',
@@ -211,22 +232,28 @@ test('calls are counted by method and outcome, those over HTTP/1.1 too', () => {
   expect(handled('Put', 'OK')).toBe(20)
   expect(handled('Put', 'InvalidArgument')).toBe(1)
   expect(handled('Compact', 'Unavailable')).toBe(0)
-  expect(metricsOf(clientMember).sum('etcd_server_client_requests_total')).toBe(
-    metricsOf(clientMember).sum('grpc_server_started_total'),
-  )
+  // One range came over gRPC, and one over HTTP/1.1.
   expect(handled('Range', 'OK')).toBe(2)
-  expect(metricsOf(clientMember).value('grpc_server_started_total', { grpc_method: 'Put' })).toBe(21)
-  expect(metricsOf(clientMember).value('grpc_server_handling_seconds_count', { grpc_method: 'Put' })).toBe(21)
-  expect(metricsOf(clientMember).value('grpc_server_handling_seconds_sum', { grpc_method: 'Put' })).toBeGreaterThan(0)
 
-  // An unknown method gets no series of its own, because clients could create any number of them.
-  const handledSeries = metricsOf(clientMember).samples('grpc_server_handled_total')
+  expect(scraped.sum('etcd_server_client_requests_total')).toBe(scraped.sum('grpc_server_started_total'))
+  expect(scraped.value('grpc_server_started_total', { grpc_method: 'Put' })).toBe(21)
+  expect(scraped.value('grpc_server_handling_seconds_count', { grpc_method: 'Put' })).toBe(21)
+  expect(scraped.value('grpc_server_handling_seconds_sum', { grpc_method: 'Put' })).toBeGreaterThan(0)
+})
+
+test('an unknown method gets no series of its own, because clients could create any number of them', () => {
+  const scraped = metricsOf(clientMember)
+
+  const handledSeries = scraped.samples('grpc_server_handled_total')
   expect(handledSeries.filter(({ labels }) => labels['grpc_method'] === 'Nope')).toEqual([])
-  expect(
-    metricsOf(clientMember).value('grpc_server_handled_total', { grpc_method: 'unknown', grpc_code: 'Unimplemented' }),
-  ).toBe(1)
-  expect(metricsOf(clientMember).value('etcd_network_client_grpc_received_bytes_total')).toBeGreaterThan(1000)
-  expect(metricsOf(clientMember).value('etcd_network_client_grpc_sent_bytes_total')).toBeGreaterThan(1000)
+  expect(scraped.value('grpc_server_handled_total', { grpc_method: 'unknown', grpc_code: 'Unimplemented' })).toBe(1)
+})
+
+test('the traffic of clients is counted', () => {
+  const scraped = metricsOf(clientMember)
+
+  expect(scraped.value('etcd_network_client_grpc_received_bytes_total')).toBeGreaterThan(1000)
+  expect(scraped.value('etcd_network_client_grpc_sent_bytes_total')).toBeGreaterThan(1000)
 })
 
 test('peers are labeled by their ID', () => {
@@ -250,6 +277,7 @@ test('sends to a stopped member fail, and without a quorum there is no leader an
   const id = ids[gone - 1] ?? ''
   const before = metricsOf(leader).value('etcd_network_peer_sent_failures_total', { To: id })
 
+  // Stop one follower. The other tests read only the saved `metrics`, so they are not affected.
   await cluster.member(gone).stop()
   await cluster.until(async () => {
     const now = await scrape(leader)
@@ -260,6 +288,7 @@ test('sends to a stopped member fail, and without a quorum there is no leader an
     )
   })
 
+  // Both remaining members are asked, in case the leadership has moved.
   const dropped = async (number: number): Promise<number> =>
     (await scrape(number)).value('etcd_server_heartbeat_send_failures_total')
   await cluster.until(async () => (await dropped(leader)) + (await dropped(other)) > 0)

@@ -1,42 +1,22 @@
 import type { Logger } from 'synod/internal/core'
 import type { Streaming, Unary } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
-import { errors } from 'synod/internal/store'
-import { ProtoReader } from 'synod/internal/wire'
 import type { AuditLogSettings } from '../../config/audit-settings.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
 import { isWrite } from '../../etcd/summaries.ts'
 import { fieldsOf, methodOf } from '../../etcd/summary-fields.ts'
-import type { Fields, Keys, Summary } from '../../etcd/summary-fields.ts'
-import { decode } from '../../proto/codec.ts'
+import type { Keys, Summary } from '../../etcd/summary-fields.ts'
 import { SideJob } from '../../base/side-job.ts'
 import type { Monitor, OnCall, OnStream } from './monitors.ts'
-import type { CallObserver, Trailers } from './observed-call.ts'
+import type { CallObserver } from './observed-call.ts'
 import type { StreamObserver } from './observed-stream.ts'
 import type { AuditFile } from './audit-file.ts'
+import { failureResult, responseFields, watchResult, type Result } from './audit-result.ts'
 import { loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 type Caller = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
-
-interface Result extends Fields {
-  /** `denied` and `rejected` requests had no effect. An `unknown` write may have been applied. */
-  readonly outcome: 'ok' | 'denied' | 'rejected' | 'unknown'
-}
-
-/**
- * The errors that count as `denied`. They are recognized by their message, because the lock service reports all its
- * errors with the same code.
- */
-const denials: readonly string[] = [
-  errors.permissionDenied,
-  errors.invalidToken,
-  errors.noUser,
-  errors.oldUsers,
-  errors.wrongPassword,
-  errors.noPasswordUser,
-].map(({ message }) => message)
 
 /**
  * How long to wait for the outcome of a write whose client has left, before it is recorded as unknown. A write is
@@ -226,38 +206,6 @@ export class AuditLog implements Monitor {
       (operation) => (this.shouldRecordRead(result) || isWrite(operation)) && isSelected(operation),
     )
   }
-}
-
-/** A request is known to have had no effect only if it was denied, or if the member has marked it as rejected. */
-function failureResult(error: string, trailers: Trailers): Result {
-  if (denials.includes(error)) return { outcome: 'denied', error }
-  return { outcome: trailers?.['synod-outcome'] === 'rejected' ? 'rejected' : 'unknown', error }
-}
-
-/** Returns undefined unless the message responds to a request to create a watch. */
-function watchResult(message: Uint8Array): Result | undefined {
-  const { created, canceled, cancelReason: error, header } = decode('WatchResponse', message)
-  // A member refuses a watch with a response that is both `created` and `canceled`.
-  if (!created) return undefined
-  if (!canceled) return { outcome: 'ok', revision: header?.revision }
-  return { outcome: denials.some((denial) => error.includes(denial)) ? 'denied' : 'rejected', error }
-}
-
-/**
- * Extracts what the record needs from the start of a response, without decoding the rest, which may be large. Field 1
- * of every response is the header, in which a revision of 0 means none. For some RPCs, field 2 is a number or flag
- * worth recording, such as the count of deleted keys, which `rpc.result` reads.
- */
-function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
-  const input = new ProtoReader(start)
-  let field = input.next()
-  let revision: number | undefined
-  if (field === 1) {
-    revision = decode('ResponseHeader', input.bytes()).revision || undefined
-    field = input.next()
-  }
-
-  return { revision, ...rpc.result?.(field === 2 ? input : undefined) }
 }
 
 /** Whether any key in the range begins with the prefix. */

@@ -1,19 +1,17 @@
 import type { Logger } from 'synod/internal/core'
 import type { Streaming, Unary } from 'synod/internal/grpc'
-import { startTimeout } from 'synod/internal/runtime'
-import { interval, keyText } from 'synod/internal/store'
-import { ProtoReader } from 'synod/internal/wire'
-import { prefixBytesMax, prefixOfKey, prefixOfRange } from '../../etcd/load/key-prefix.ts'
 import { noAmounts } from '../../etcd/load/load-tables.ts'
 import type { Amounts, Source } from '../../etcd/load/load-tables.ts'
 import type { Needs } from '../../etcd/parts.ts'
-import type { Rpc, StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
+import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
 import { methodOf } from '../../etcd/summary-fields.ts'
 import { SideJob } from '../../base/side-job.ts'
 import type { Monitor, OnCall, OnStream } from './monitors.ts'
 import type { CallObserver } from './observed-call.ts'
 import type { StreamObserver } from './observed-stream.ts'
 import { isForOneKey, userOf } from './request-details.ts'
+import { prefixOfEvents, prefixOfRequest } from './sampled-prefix.ts'
+import { Sampler } from './sampler.ts'
 
 type Parts = Needs<'config' | 'access' | 'load'>
 /** `job` catches and logs an exception in sampling, so that it does not fail the request. */
@@ -63,7 +61,7 @@ function measure(
   const requestBytes = message.length
   // An abandoned call may still respond later, but is counted only once.
   let isOver = false
-  const end = (responseBytes: number, errors: number): void => {
+  const end = (responseBytes: number, outcome: 'ok' | 'error'): void => {
     if (isOver) return
     isOver = true
 
@@ -74,17 +72,17 @@ function measure(
       // A call such as Lock lasts until another client acts, so its duration is not load.
       microseconds: rpc.waitsForClients === true ? 0 : weight * 1000 * (now - began),
       watches: 0,
-      errors: weight * errors,
+      errors: outcome === 'error' ? weight : 0,
     }
     sampling.load.requests.add(source, amounts, now)
   }
 
   return {
     job: sampling.job,
-    responded: (_, responseBytes) => end(responseBytes, 0),
-    // A call that fails or is abandoned counts as one error, with no response bytes.
-    failed: () => end(0, 1),
-    abandoned: () => end(0, 1),
+    responded: (_, responseBytes) => end(responseBytes, 'ok'),
+    // A call that fails or is abandoned has no response bytes.
+    failed: () => end(0, 'error'),
+    abandoned: () => end(0, 'error'),
   }
 }
 
@@ -134,74 +132,4 @@ function sampleStreams(rpc: StreamRpc, sampling: Sampling): OnStream {
 
 function sourceOf({ access }: Parts, call: Unary | Streaming, prefix: string | undefined): Source {
   return { peer: call.peer, user: userOf(access, call), method: methodOf(call), prefix }
-}
-
-/**
- * The key prefix that a request is counted under. For a transaction, that is the prefix of its first read or write, or
- * of its first comparison if it has neither.
- */
-function prefixOfRequest({ config }: Parts, rpc: Rpc, message: Uint8Array): string | undefined {
-  const { keys, operations } = rpc.summarize(config, message)
-  const first = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
-  return first && prefixOfRange(interval(truncated(first.key), truncated(first.rangeEnd)))
-}
-
-/** A batch of encoded watch events is counted under the key of its first event. Only that key is decoded. */
-function prefixOfEvents(events: Uint8Array): string | undefined {
-  const input = new ProtoReader(events)
-  // `next` moves to the next field and returns its number, or 0 at the end. `enter` descends into a nested message.
-  if (input.next() === 0) return undefined
-  input.enter()
-
-  // Within the event, find `kv`, whose first field is the key.
-  const kvField = 2
-  while (input.next() !== kvField) input.skip()
-  input.enter()
-  input.next()
-  return prefixOfKey(keyText(truncated(input.bytes())))
-}
-
-/**
- * Cuts off the part of a long key that cannot affect its prefix.
- *
- * One byte more than the longest prefix is kept. The range of all keys with a prefix, such as `a/`, has an end of the
- * same length, `a0`. If a longer end were cut to the length of a prefix, it could be mistaken for such an end.
- */
-function truncated(key: Uint8Array): Uint8Array {
-  return key.subarray(0, prefixBytesMax + 1)
-}
-
-/** Each sampler chooses about this many items each second. At lower rates, it chooses all of them. */
-const samplesPerSecond = 100
-
-/**
- * Chooses which items, such as calls or messages, to measure, so that the cost does not grow with their rate. A chosen
- * item stands for those that were skipped, so that weighted sums are right on average.
- */
-export class Sampler {
-  private itemsThisSecond = 0
-  private itemsLastSecond = 0
-
-  /** Counts an item. Returns its weight, or 0 if it is not chosen. */
-  next(): number {
-    this.itemsThisSecond++
-    // Early in a second, its count is still low, so the previous second is the better estimate of the rate.
-    const rate = Math.max(this.itemsThisSecond, this.itemsLastSecond)
-    // The timer does not run while there are no items.
-    const isFirstAfterIdle = rate === 1 && this.itemsLastSecond === 0
-    if (isFirstAfterIdle) this.beginSecond()
-
-    if (rate <= samplesPerSecond) return 1
-    // Sample with the probability samplesPerSecond / rate. The weight is the inverse of that.
-    return Math.random() * rate < samplesPerSecond ? rate / samplesPerSecond : 0
-  }
-
-  /** Starts the timer that ends the current second. It restarts itself until a second passes without items. */
-  private beginSecond(): void {
-    startTimeout(() => {
-      this.itemsLastSecond = this.itemsThisSecond
-      this.itemsThisSecond = 0
-      if (this.itemsLastSecond > 0) this.beginSecond()
-    }, 1000).unref()
-  }
 }

@@ -18,7 +18,9 @@ const rangeEndTag = 0x12
  */
 export function isForOneKey(message: Uint8Array): boolean {
   const keyLength = message[1] ?? 0
-  return message[0] === keyTag && keyLength < 0x80 && message[2 + keyLength] !== rangeEndTag
+  const beginsWithShortKey = message[0] === keyTag && keyLength < 0x80
+  const keyOffset = 2
+  return beginsWithShortKey && message[keyOffset + keyLength] !== rangeEndTag
 }
 
 /** Undefined if authentication is disabled, or the call has no valid credentials. */

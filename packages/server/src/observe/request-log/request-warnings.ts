@@ -18,6 +18,8 @@ type Parts = Needs<'config' | 'member' | 'access'>
 // the current time, a duration to report or undefined, and a function that computes the warning's fields. Its `job`
 // catches and logs an exception in an observer, so that the request does not fail.
 
+const noDuration = undefined
+
 /** Logs failed logins and slow requests with their client. */
 export function requestWarnings(etcd: Parts, log: Logger): Monitor {
   return { calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)) }
@@ -32,7 +34,7 @@ export function warnOfLargeDeletions(
   // The listener is called after each request that has deleted many keys. For a transaction, `succeeded` says which of
   // its two branches has run.
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
-    warning.warn(performance.now(), undefined, () => {
+    warning.warn(performance.now(), noDuration, () => {
       const summary = rpcAt(call.path).summarize(config, request, succeeded)
       // Of a transaction, show only the deletions. Any other request has no list of operations, and is shown whole.
       const operations = summary.operations?.filter(({ type }) => type === 'delete')
@@ -55,8 +57,9 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
     return {
       job: warning.job,
       failed: (error) => {
-        if (error !== errors.wrongPassword.message && error !== errors.noPasswordUser.message) return
-        warning.warn(performance.now(), undefined, () => {
+        const isBadLogin = error === errors.wrongPassword.message || error === errors.noPasswordUser.message
+        if (!isBadLogin) return
+        warning.warn(performance.now(), noDuration, () => {
           const user = loginName(member.store.users.users, request)
           if (user === undefined) return { client: call.peer, why: 'unknown user' }
           const why = error === errors.wrongPassword.message ? 'wrong password' : 'the user has no password'

@@ -20,7 +20,8 @@ const tooMany = 'etcdserver: too many requests'
 const key = bytes('k')
 
 /**
- * Starts a node with a limit of two requests per second, and logs in as app. Both app and other may write the key `k`.
+ * Starts a node with a limit of two requests per second, and logs in as the user "app". Both "app" and the user "other"
+ * may write the key `k`. `accepted(n)` tries n puts, and returns how many were applied.
  */
 async function limited(): Promise<{
   calls: DirectCalls
@@ -83,9 +84,9 @@ test('each user has its own limit, which saves up at most a second, and root has
 // The user must wait for that debt and for one new token, at 500 ms per token. So 3 tokens of debt take 4 × 500 ms.
 // The debt is limited to ten seconds' worth, so 23 count as 20, and take 21 × 500 ms.
 test.each([
-  [3, 2000],
-  [23, 10_500],
-])('a response of %i times 64 KiB blocks its user for %i ms', async (times, ms) => {
+  { times: 3, ms: 2000 },
+  { times: 23, ms: 10_500 },
+])('a response of $times times 64 KiB blocks its user for $ms ms', async ({ times, ms }) => {
   const { calls, clock, accepted } = await limited()
   await calls.call(put, { key, value: new Uint8Array(times * 64 * 1024) })
   await calls.call(range, { key })
@@ -130,7 +131,7 @@ test('a real member rejects a limited write with the reason, limits streamed ran
   ]
   for (const line of setUpUsers) expect(await synod(line)).toMatchObject({ code: 0 })
 
-  const login = Object(await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
+  const login = (await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
   const firstResponse = async (method: string, request: Parameters<EtcdClient['call']>[1]): Promise<unknown> => {
     const stream = client.stream(method, { token: login.token })
     stream.send(request)
@@ -146,5 +147,6 @@ test('a real member rejects a limited write with the reason, limits streamed ran
   expect(refused.stderr).toMatch(/too many requests .*--user-rate-limit\): retry in \d+ ms/)
   expect(refused.code).toBe(1)
 
+  // The blocked user can still watch.
   expect(await firstResponse('Watch/Watch', { createRequest: { key: btoa('k') } })).toMatchObject({ created: true })
 })

@@ -71,7 +71,9 @@ export class UserRateLimit implements Monitor {
   /** The call's user, or undefined if no limit applies: the user is unknown or has the root role. */
   private limitedUser(call: Unary | Streaming): string | undefined {
     const user = userOf(this.etcd.access, call)
-    const roles = user === undefined ? undefined : this.etcd.member.store.users.users.get(user)?.roles
+    if (user === undefined) return undefined
+
+    const roles = this.etcd.member.store.users.users.get(user)?.roles
     return roles === undefined || roles.includes(rootName) ? undefined : user
   }
 
@@ -85,7 +87,8 @@ export class UserRateLimit implements Monitor {
 
     // The bucket has just been refilled, so its time is the current one.
     const now = bucket.at
-    this.warning.warn(now, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
+    const noDuration = undefined
+    this.warning.warn(now, noDuration, () => ({ client: call.peer, user, method: methodOf(call) }))
 
     const waitMs = Math.ceil((1000 * (1 - bucket.tokens)) / this.perSecond)
     const limit = `this user is limited to ${this.perSecond} requests per second (--user-rate-limit)`

@@ -1,0 +1,93 @@
+import { engines, memberPartsOf, MemberWithLeases, pbftEngineWith } from 'synod/internal/assembly'
+import type { Engine } from 'synod/internal/assembly'
+import { isByzantineEngine } from 'synod/internal/core'
+import type { Index } from 'synod/internal/core'
+import type { MemberHooks } from 'synod/internal/member'
+import type { ProcessParts } from 'synod/internal/runtime'
+import { budgetLimits, type ReplicatedStore, type StoreContext } from 'synod/internal/store'
+import type { ServerConfig } from '../config/server-config.ts'
+import { pendingLimits } from '../config/client-limits.ts'
+import { mayLackUsersChange } from '../etcd/auth/restored-permissions.ts'
+import { RaiseFilter } from '../etcd/cluster/raise-filter.ts'
+import { failedCheckIn } from '../etcd/maintenance/failed-check.ts'
+
+// Builds a server's member from a consensus engine, the replicated store and the server's settings.
+
+/**
+ * The largest snapshot that a member accepts from a peer. With PBFT, the store can grow to `budgetLimits.storeBytes`
+ * whatever this member's quota is, and a snapshot is larger than the data in it.
+ */
+const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
+
+interface Assembled {
+  readonly member: MemberWithLeases<unknown, unknown, StoreContext>
+  /**
+   * `mayLackUsersChange` is true if the users and permissions read from disk may lack a change that the cluster has
+   * acknowledged. It is filled in later, when the engine starts.
+   */
+  readonly restored: { readonly mayLackUsersChange: boolean }
+}
+
+/** Builds the member from its engine, the store and the configured limits. */
+export async function assemble(
+  config: ServerConfig,
+  parts: ProcessParts,
+  machine: ReplicatedStore,
+  hooks: MemberHooks<StoreContext>,
+): Promise<Assembled> {
+  const engine = await engineOf(config)
+
+  // The hooks `started` and `decided` use `member`, which is created at the end of this function. They run only later.
+
+  // Once the engine has started, its log shows whether a change of the users may be missing from the store.
+  const restored = { mayLackUsersChange: false }
+  const started = (): void => {
+    const undecided = engine.undecided(member.engine.state)
+    restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
+  }
+
+  // The cluster's _level_ says which features the members may use. With PBFT, a faulty member could propose to raise it
+  // before all members support the new level. So `raises` notes the membership at each entry when that is decided. When
+  // the store later applies a raise, it asks `raises` whether those members support the level.
+  const raises = new RaiseFilter()
+  machine.admitsRaise = (index, level) => raises.admits(index, level)
+  const decided = (index: Index): void => {
+    if (isByzantineEngine(member.engine)) raises.decided(index, member.engine.membershipAt(index), member.applied)
+  }
+
+  const memberParts = memberPartsOf({
+    ...parts,
+    engine,
+    machine,
+    hooks: {
+      ...hooks,
+      started,
+      decided,
+      callerOf: (context) => context.caller,
+      sizeBytes: () => machine.store.sizeInUseBytes,
+      isDiverged: failedCheckIn(config.directory),
+    },
+    timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },
+    settings: {
+      ...parts.settings,
+      leaderPriority: config.leaderPriority,
+      acceptRevertedMajority: config.acceptRevertedMajority,
+      segmentBytes: config.journalSegmentBytes,
+      changes: { learners: config.maxLearners },
+      // Write only one piece of a snapshot in each tick (a "turn"), so that clients are not held up. A piece
+      // holds about 800 revisions, and takes about as long to write as the puts of one tick take to apply.
+      snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
+      proposals: pendingLimits(config.engine),
+    },
+  })
+  const member = new MemberWithLeases(memberParts)
+
+  return { member, restored }
+}
+
+/** The configured engine. For demonstrations, `synod cluster dev` can set `attack` to get a PBFT engine that lies. */
+async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {
+  if (attack === undefined) return engines[engine]
+  const { LyingPbft } = await import('synod/internal/lab/pbft')
+  return pbftEngineWith((env, options) => new LyingPbft(env, options, () => undefined, attack))
+}
