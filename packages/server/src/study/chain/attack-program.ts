@@ -1,10 +1,9 @@
-import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
 import { integerIn, positiveNumber } from '../../config/options.ts'
-import type { Setting } from '../../config/options.ts'
-import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
+import { between, countFlag, samplingFlags, shareFlag } from './attack-flags.ts'
+import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './work-attacks.ts'
 import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
 
 // Declares `synod chain attack` and its subcommands. In the flags, `fallback` is the default value, and
@@ -69,7 +68,7 @@ function addDoubleSpend(attack: Command, done: Done): void {
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack double-spend --share 0.1 --confirmations 2')
     .action(async (options: DoubleSpendOptions) => {
-      const { doubleSpend } = await import('./attack.ts')
+      const { doubleSpend } = await import('./work-attacks.ts')
       done(await doubleSpend(options))
     })
 }
@@ -89,7 +88,7 @@ function addSelfish(attack: Command, done: Done): void {
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack selfish --share 0.4 --followed 0.5')
     .action(async (options: SelfishOptions) => {
-      const { selfish } = await import('./attack.ts')
+      const { selfish } = await import('./work-attacks.ts')
       done(await selfish(options))
     })
 }
@@ -116,7 +115,7 @@ function addGrowth(attack: Command, done: Done): void {
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack growth --blocks-per-delay 0.5 --miners 4')
     .action(async (options: GrowthOptions) => {
-      const { growth } = await import('./attack.ts')
+      const { growth } = await import('./work-attacks.ts')
       done(await growth(options))
     })
 }
@@ -203,64 +202,7 @@ function addTimewarp(attack: Command, done: Done): void {
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack timewarp --periods 10')
     .action(async (options: TimewarpOptions) => {
-      const { timewarpAttack } = await import('./attack.ts')
+      const { timewarpAttack } = await import('./work-attacks.ts')
       done(timewarpAttack(options))
     })
-}
-
-/** A flag that takes an integer from 1 to `max`. */
-function countFlag(name: string, description: string, { fallback, max }: { fallback: number; max: number }): Setting {
-  return {
-    flag: `--${name}`,
-    argument: 'count',
-    fallback,
-    parse: integerIn(1, max),
-    description,
-    environment: false,
-  }
-}
-
-/** The attacker's share of the hash power. */
-function shareFlag({ fallback }: { fallback: number }): Setting {
-  return {
-    flag: '--share',
-    argument: 'part',
-    fallback,
-    parse: between(0, 0.49),
-    description: "Attacker's fraction of the hash power, below 0.5 (from there, every attack succeeds)",
-    environment: false,
-  }
-}
-
-/** The two flags of an attack that is measured by random trials: their number, such as `--races`, and the seed. */
-function samplingFlags(unit: string, { fallback, min = 1000 }: { fallback: number; min?: number }): Setting[] {
-  return [
-    {
-      flag: `--${unit}`,
-      argument: 'count',
-      fallback,
-      parse: integerIn(min, 1_000_000_000),
-      description: `Number of ${unit} to simulate; more give a more precise result`,
-      environment: false,
-    },
-    {
-      flag: '--seed',
-      argument: 'number',
-      fallback: 1,
-      parse: integerIn(0, 0xffff_ffff),
-      description: 'Seed for the random numbers',
-      environment: false,
-    },
-  ]
-}
-
-/** Returns a parser for a number in this range. */
-function between(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text)
-    // `Number` would read an empty string as 0.
-    const isInRange = text.trim() !== '' && value >= min && value <= max
-    if (!isInRange) throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
-    return value
-  }
 }

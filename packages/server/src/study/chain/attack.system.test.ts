@@ -21,7 +21,9 @@ async function resultsOf(...words: readonly string[]): Promise<readonly string[]
 test('double-spend prints the exact chance of each strategy, and how long to wait', async () => {
   const printed = await attack('double-spend', '--share', '0.3', '--confirmations', '6', '--races', '1000')
 
-  const withoutMeasurements = printed.map((line) => line.replace(/ {3,4}\d+\.\d\d % ± \d+\.\d\d %$/, ' …'))
+  // The last column has a measured value with its margin, such as "9.10 % ± 3.00 %".
+  const measuredColumn = / {3,4}\d+\.\d\d % ± \d+\.\d\d %$/
+  const withoutMeasurements = printed.map((line) => line.replace(measuredColumn, ' …'))
   expect(withoutMeasurements).toEqual([
     '                      exact     measured, 1,000 races',
     'no head start          8.91 % …',
@@ -56,7 +58,8 @@ test('timewarp prints the target under both ways of timing a period', async () =
 test("the attack in a user's module is measured", async () => {
   using folder = temporaryFolder()
   const file = join(folder.path, 'coin.mjs')
-  // An attempt gets the random generator's state. Reading its field `x` draws nothing, so every attempt succeeds.
+  // An attempt gets the random generator's state, whose field `x` is positive for the command's fixed seed. The attempt
+  // never advances the generator, so it succeeds every time.
   writeFileSync(file, "export const attack = { name: 'a coin', exact: 0.5, attempts: 1000, attempt: ({ x }) => x > 0 }")
 
   expect(await attack(file)).toEqual([
@@ -80,7 +83,8 @@ test('balancing keeps the validators split only without a boost', async () => {
   ])
 })
 
-test('split finds no split with both defenses', async () => {
+test('split finds no run with two irreversible branches if both defenses are on', async () => {
+  // Each row names the defenses that are on, and counts such runs.
   expect(await attack('split', '--runs', '10')).toContain('both                    0')
 })
 

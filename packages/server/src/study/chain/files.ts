@@ -121,7 +121,8 @@ function rejectUnsupported(file: string, bytes: Uint8Array): void {
  * bytes are from such a file, this restores them in place.
  */
 function undoXor(bytes: Uint8Array, keyFile: string): void {
-  if (hasMagic(bytes) || !existsSync(keyFile)) return
+  const isPlainBlockFile = hasMagic(bytes)
+  if (isPlainBlockFile || !existsSync(keyFile)) return
 
   // The file may be of another kind, and only lie beside xor.dat. So try the key on the first four bytes.
   const key = readBytes(keyFile)

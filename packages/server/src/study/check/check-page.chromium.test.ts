@@ -49,13 +49,13 @@ async function open(width: number, height: number): Promise<Page> {
 }
 
 /**
- * A script for the page. It returns the label of the operation that has the focus, or gets it first. It also probes the
- * top and bottom of that operation's box, near its left end but to the right of the column of names. If it finds
- * another element there, it appends "is behind" and that element.
+ * A script for the page. It returns the label of the operation that has the focus, or would get it from Tab. If
+ * another element covers that operation, it appends "is behind" and that element.
  */
 const describeFocused = `(() => {
   const call = document.querySelector('.call[tabindex="0"]')
   const { left, top, bottom } = call.querySelector('.box').getBoundingClientRect()
+  // Probe just inside the top and the bottom of the box, near its left end but to the right of the column of names.
   const x = Math.max(left, document.querySelector('.names').getBoundingClientRect().right) + 4
   const covering = [top + 2, bottom - 2].map((y) => document.elementFromPoint(x, y)).find((one) => !call.contains(one))
   const label = call.getAttribute('aria-label')
@@ -90,9 +90,9 @@ async function tabToCalls(page: Page): Promise<void> {
 const staleReadLabel = 'client 1, read → null, from 250 to 255: cannot be placed'
 
 describe.each([
-  [375, 700],
-  [1280, 800],
-])('at %d x %d', (width, height) => {
+  { width: 375, height: 700 },
+  { width: 1280, height: 800 },
+])('at $width x $height', ({ width, height }) => {
   test('the violating operation is visible at once, and the keyboard focus stays visible', async () => {
     const page = await open(width, height)
 
@@ -102,11 +102,15 @@ describe.each([
     expect(await focusedLabel(page)).toBe(staleReadLabel)
     expect(await press(page, 'ArrowDown')).toMatch(/^client 2,/)
 
-    // Go down two lanes and move about in that lane. Then go up to the top lane, with presses to spare.
-    const downTwoAndAcross = ['ArrowDown', 'ArrowDown', 'ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
-    await press(page, ...downTwoAndAcross, ...Array.from({ length: 14 }, () => 'ArrowUp'))
-    // From the lane of client 1, the same keys end in that of client 3.
-    expect(await press(page, ...downTwoAndAcross, 'Home')).toMatch(/^client 3,/)
+    // `press` checks the visibility after every key, so use each key that moves the focus.
+    const downTwoLanes = ['ArrowDown', 'ArrowDown']
+    const withinLane = ['ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
+    await press(page, ...downTwoLanes, ...withinLane)
+
+    // There are more presses than lanes, so the focus stops in the top lane, which is client 1's.
+    const upToTopLane = Array.from({ length: 14 }, () => 'ArrowUp')
+    await press(page, ...upToTopLane)
+    expect(await press(page, ...downTwoLanes, ...withinLane, 'Home')).toMatch(/^client 3,/)
   })
 
   test('Enter pins an operation in the panel, and Escape unpins it', async () => {
@@ -118,6 +122,7 @@ describe.each([
     await press(page, 'Enter')
     expect(await pinned.getAttribute('aria-label')).toBe(staleReadLabel)
 
+    // The focus moves on, but the panel stays with the pinned operation.
     const next = await press(page, 'ArrowDown')
     expect(await panel.textContent()).toBe(`✗ ${staleReadLabel}`)
 
@@ -133,8 +138,8 @@ describe.each([
     const placed = page.getByRole('button', { name: 'cas 3 to 1 → false, from 233 to 253' })
     const stale = page.getByRole('button', { name: 'read → null, from 250 to 255' })
 
-    // The panel gives the operation's place in an order of some length, and the states before and after it. The route
-    // has a circle for each operation in that order.
+    // The panel has a row such as "placed | 12. of 40 in the longest …", and rows for the states before and after the
+    // operation. The route has a circle for each of those 40 operations.
     await placed.hover()
     const details = (await panel.textContent()) ?? ''
     const [, place = '', length = ''] = /placed(\d+)\. of (\d+) in the longest/.exec(details) ?? []
@@ -161,14 +166,13 @@ describe.each([
 })
 
 test("a client's back-to-back operations do not overlap, even with zero duration", async () => {
-  // The start and end times of four writes by one client.
-  const intervals = [
-    [1, 5],
-    [5, 5],
-    [5, 5],
-    [5, 9],
+  const writes = [
+    { from: 1, to: 5 },
+    { from: 5, to: 5 },
+    { from: 5, to: 5 },
+    { from: 5, to: 9 },
   ]
-  const lines = intervals.flatMap(([from, to], value) => [
+  const lines = writes.flatMap(({ from, to }, value) => [
     { type: 'invoke', time: from, client: 'a', operation: { type: 'write', value } },
     { type: 'ok', time: to, client: 'a', result: null },
   ])
@@ -181,10 +185,13 @@ test("a client's back-to-back operations do not overlap, even with zero duration
   onTestFinished(() => page.close())
   await page.goto(pathToFileURL(join(folder, 'adjacent.html')).href)
 
-  const edges = await page.evaluate<[number, number][]>(`[...document.querySelectorAll('.call .box')]
-    .map((box) => box.getBoundingClientRect()).map(({ left, right }) => [left, right]).toSorted((a, b) => a[0] - b[0])`)
+  const boxes = await page.evaluate<{ left: number; right: number }[]>(`[...document.querySelectorAll('.call .box')]
+    .map((box) => box.getBoundingClientRect()).map(({ left, right }) => ({ left, right }))`)
 
-  // Each box begins to the right of where the one before it ends.
-  expect(edges).toHaveLength(4)
-  for (const [i, [left]] of edges.entries()) expect(left).toBeGreaterThan(edges[i - 1]?.[1] ?? 0)
+  expect(boxes).toHaveLength(writes.length)
+  let previousRight = 0
+  for (const { left, right } of boxes.toSorted((a, b) => a.left - b.left)) {
+    expect(left).toBeGreaterThan(previousRight)
+    previousRight = right
+  }
 })

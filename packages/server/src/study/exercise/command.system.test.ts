@@ -8,7 +8,7 @@ import { packagePath } from '../../base/package-files.ts'
 // Goal: `synod exercise` writes a skeleton, loads a solution, and explains what goes wrong without harming the
 // student's files. Method: run the command in temporary projects. checks.sim.test.ts tests the checks themselves.
 // `sourceOf` returns the text of a correct solution, with optional replacements. `runHere` runs a command in this
-// process.
+// process, and `exercise` starts a new one in the project's folder.
 
 /** Creates a project with these files, in which synod is installed. */
 function project(files: Readonly<Record<string, string>> = {}): string {
@@ -34,14 +34,14 @@ function startingWith(code: string): string {
 }
 
 test.each([
-  [['zab'], /paxos, raft/],
-  [['paxos', '--stage', '4'], /stages are 1 to 3/],
-  [['raft', '--check', 'figure-9'], /use one of .*figure-8/],
-  [['raft', 'missing.mts', '--stage', '1'], /does not exist/],
-  [['raft', import.meta.dirname], /it is a directory/],
-  [['raft', 'missing.py'], /name a TypeScript file/],
-  [['raft', 'missing/raft.mts'], /cannot be written/],
-])('exercise %j is refused', async (args, message) => {
+  { args: ['zab'], message: /paxos, raft/ },
+  { args: ['paxos', '--stage', '4'], message: /stages are 1 to 3/ },
+  { args: ['raft', '--check', 'figure-9'], message: /use one of .*figure-8/ },
+  { args: ['raft', 'missing.mts', '--stage', '1'], message: /does not exist/ },
+  { args: ['raft', import.meta.dirname], message: /it is a directory/ },
+  { args: ['raft', 'missing.py'], message: /name a TypeScript file/ },
+  { args: ['raft', 'missing/raft.mts'], message: /cannot be written/ },
+])('exercise $args is refused', async ({ args, message }) => {
   expect(await runHere(['exercise', ...args])).toMatchObject({ code: 2, stderr: expect.stringMatching(message) })
 })
 
@@ -58,6 +58,7 @@ for (const [name, hint] of Object.entries({ raft: 'did not start an election', p
   test(`the empty ${name} skeleton loads, and its first check says where to begin`, async () => {
     const folder = project()
 
+    // The first run finds no file, and writes the skeleton. The second checks it, and saves the failing run.
     const written = await runHere(['exercise', name, join(folder, `${name}.mts`)])
     const checked = await exercise(folder, name).ended()
 

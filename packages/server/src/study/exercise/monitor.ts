@@ -13,9 +13,10 @@
 
 import { isError } from 'synod/internal/core'
 import type { Command, NodeId, Watch } from 'synod/internal/core'
-import { valueText, type Decision, type Input, type Json, type ParticipantNode } from 'synod/internal/simulator'
+import type { Decision, Input, Json, ParticipantNode } from 'synod/internal/simulator'
 import type { Attempt, Environment, Finding, Participant, Rule, Step, Typed } from './exercise.ts'
 import { Misuse, MonitoredNode, type Call, type NodeObserver } from './monitored-node.ts'
+import { callText, stepLines } from './step-text.ts'
 import type { Watchdog } from './watchdog.ts'
 
 /** How many of the latest steps a finding shows to the student. */
@@ -202,36 +203,4 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     this.records.set(id, record)
     return record
   }
-}
-
-/** Describes a call of the student's code in one line. */
-export function callText({ id, handler, argument, from }: Call): string {
-  switch (handler) {
-    case 'constructor':
-    case 'start':
-      return `${id} starts`
-    case 'restore':
-      return `${id} restores ${valueText(argument)}`
-    case 'receive':
-      return `${id} receives from ${from}: ${valueText(argument)}`
-    case 'timeout':
-      return `${id}’s timer ${JSON.stringify(argument)} fires`
-    case 'propose':
-      return `A client proposes ${JSON.stringify(argument)} at ${id}`
-  }
-}
-
-/** Describes a step: first the call, then what it sent and decided. A broadcast takes only one line. */
-function stepLines(step: Step<unknown, unknown>): string[] {
-  const recipientsByText = new Map<string, NodeId[]>()
-  for (const { to, message } of step.sent) {
-    const text = valueText(message)
-    recipientsByText.set(text, [...(recipientsByText.get(text) ?? []), to])
-  }
-
-  return [
-    callText(step),
-    ...[...recipientsByText].map(([text, recipients]) => `  sends to ${recipients.join(', ')}: ${text}`),
-    ...step.decided.map(({ index, value }) => `  decides ${JSON.stringify(value) ?? 'a no-op'} at index ${index}`),
-  ]
 }

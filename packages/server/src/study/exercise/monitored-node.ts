@@ -33,6 +33,8 @@ export interface Call {
 /** The most calls of `env` that one handler may make. It stops an endless loop before that fills the memory. */
 const envCallsMax = 10_000
 const codec = jsonCodec()
+/** The initial size of a buffer that is encoded into only to validate a value, and is then discarded. */
+const scratchBytes = 64
 
 /**
  * Wraps a student's node, from its start until it crashes. The script or the simulator calls this class, which calls
@@ -170,7 +172,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
 
         const message = parseOrThrow(this.attempt.exercise.messageShape, content, 'sent a message')
         // Encoding throws if the message is not plain JSON.
-        codec.message(content, new Writer(64))
+        codec.message(content, new Writer(scratchBytes))
 
         // The rules check a message against what was on disk when it was sent.
         this.durable ??= this.copyState(this.recovered, 'relied on records that restore')
@@ -183,7 +185,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
       persist: (record) => {
         this.countEnvCall()
         // Encoding throws if the record is not plain JSON.
-        codec.record(record, new Writer(64))
+        codec.record(record, new Writer(scratchBytes))
         this.restoreInto(this.recovered, record)
         env.persist(record)
       },
@@ -197,7 +199,9 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
       },
       decide: (index, term, command) => {
         this.countEnvCall()
-        if (command !== undefined && !isInstance((command as Command | null)?.bytes, Uint8Array))
+        // The student's code is not type-checked, so `command` may be anything, even null.
+        const isCommand = isInstance((command as Command | null | undefined)?.bytes, Uint8Array)
+        if (command !== undefined && !isCommand)
           throw new Misuse(
             `passed ${valueText(command)} to env.decide: pass jsonCommand(value), or undefined for a no-op`,
           )
@@ -216,7 +220,9 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   /** Every checked method of `env` calls this first. It throws if the call is not allowed now, or is one too many. */
   private countEnvCall(): void {
     if (this.envCalls === undefined) throw new Misuse('used env, which is available only from start on')
-    if (++this.envCalls > envCallsMax) throw new Misuse(`called env ${envCallsMax} times: look for an endless loop`)
+
+    this.envCalls++
+    if (this.envCalls > envCallsMax) throw new Misuse(`called env ${envCallsMax} times: look for an endless loop`)
   }
 }
 

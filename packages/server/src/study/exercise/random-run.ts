@@ -23,6 +23,7 @@ import { Watchdog, watched, within } from './watchdog.ts'
 
 const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
 const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
+/** Shrinking tries at most this many smaller runs. */
 const shrinkRunsMax = 150
 /** The time limit for shrinking. Only an endless loop in one of the smaller runs should reach it. */
 const shrinkMs = 20_000
@@ -153,7 +154,10 @@ async function shrinkPlan<State, Message extends Typed>(
   let smallest = plan
   let runs = 0
   const options = {
-    enough: () => ++runs > shrinkRunsMax,
+    enough: () => {
+      runs++
+      return runs > shrinkRunsMax
+    },
     progress: (smaller: Plan) => {
       smallest = smaller
     },
@@ -176,8 +180,10 @@ function failureOf<State, Message extends Typed>(
     ...faults.slice(-faultsShown).map((fault) => `At ${Math.round(fault.at)} ms: ${faultText(fault, plan.nodes)}.`),
   ]
 
-  // A "tape" is the recording in a replay file. `Infinity` lifts the limit on its size.
-  const tape = recordTape(monitoredSubject(attempt, watchdog).subject, plan, Infinity)
+  // A "tape" is the recording in a replay file.
+  const noSizeLimit = Infinity
+  const { subject } = monitoredSubject(attempt, watchdog)
+  const tape = recordTape(subject, plan, noSizeLimit)
   return {
     ...finding,
     situation,

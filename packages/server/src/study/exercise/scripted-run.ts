@@ -2,7 +2,8 @@ import { choose, present, random, seeded, type Milliseconds, type NodeId } from 
 import { jsonOf } from 'synod/internal/simulator'
 import { StepTape } from '../play/step-tape.ts'
 import type { Attempt, Environment, Failure, Finding, Participant, Scripted, Typed } from './exercise.ts'
-import { callText, Monitor } from './monitor.ts'
+import { Monitor } from './monitor.ts'
+import { callText } from './step-text.ts'
 import type { Envelope, Filter, Phase, Script } from './script.ts'
 import { watched, type Watchdog } from './watchdog.ts'
 
@@ -50,6 +51,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   /** Records each event for the replay file: `step` describes an event, and `node` a node's state after it. */
   private readonly tape: StepTape
   private readonly machines: ReadonlyMap<NodeId, Machine>
+  /** The seed is fixed, so that a script always plays the same way. */
   private readonly generator = seeded(1)
   private readonly notes: string[] = []
   /** The keys are all messages sent so far. Each has a function that records its arrival on the tape. */
@@ -292,7 +294,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   /** The `env` through which a node sends, persists and sets timers. */
   private environment(id: NodeId, machine: Machine): Environment {
     const send = (to: NodeId, content: unknown): void => {
-      const message = copy(this.alter?.(content as Message) ?? (content as Message))
+      const original = content as Message
+      const message = copy(this.alter?.(original) ?? original)
       const envelope = { from: id, to, message }
       this.arrivalRecorders.set(envelope, this.tape.sent(id, to, message))
       this.inFlight.push(envelope)
@@ -305,6 +308,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
       persist: (record) => void machine.records.push(copy(record)),
       setTimer: (timer, min, max) => {
         const delay = Math.ceil(min + random(this.generator) * (max - min))
+        // A timer takes at least 1 ms. Otherwise one that keeps setting itself would stop the time from passing.
         machine.deadlines.set(timer, machine.now + Math.max(1, delay))
       },
       clearTimer: (timer) => void machine.deadlines.delete(timer),

@@ -42,7 +42,8 @@ export class Watchdog {
   /** Runs the student's code. Calls may be nested. */
   call<Result>(run: () => Result): Result {
     const outer = this.currentCall
-    this.currentCall = ++this.calls
+    this.calls++
+    this.currentCall = this.calls
     if (this.currentCall === this.endlessCall) throw new Misuse('never returns: look for an endless loop')
 
     const result = run()

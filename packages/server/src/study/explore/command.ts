@@ -1,31 +1,20 @@
-import { setImmediate } from 'node:timers/promises'
-import { NamesMatter, searching, searchingWithSleepSets, walking, writeExploration } from 'synod/internal/explorer'
-import type {
-  Chosen,
-  Exploration,
-  Explorable,
-  Finding,
-  Progress,
-  Searching,
-  SearchReport,
-  Space,
-} from 'synod/internal/explorer'
-import { grouped, type AnyDescription } from 'synod/internal/simulator'
+import { walking, writeExploration } from 'synod/internal/explorer'
+import type { Chosen, Explorable, Exploration, Finding } from 'synod/internal/explorer'
+import type { AnyDescription } from 'synod/internal/simulator'
 import { describedModel, DescribedSpace } from 'synod/internal/lab'
 import { explorableFlp } from 'synod/internal/lab/flp'
 import { exitCodes, UsageError } from '../../base/exit.ts'
-import { Interruption } from '../../terminal/interruption.ts'
 import { printJson } from '../../terminal/output.ts'
-import { ProgressLine } from '../../terminal/progress-line.ts'
 import { quoted } from '../../base/shell.ts'
 import { isFile } from '../simulate/protocol-file.ts'
 import { checkOutputPath, writeExplorationFile } from './artefact.ts'
 import { exploreFlp } from './flp.ts'
 import { modelListText } from './help.ts'
 import { boundsFromOptions, modelNamed, spaceOf } from './models.ts'
-import { deterministically, recordPath, withDescription } from './own-protocol.ts'
+import { recordPath, withDescription } from './own-protocol.ts'
 import { replayExploration } from './replay.ts'
 import { printReport, reportJson, type SearchResult } from './report.ts'
+import { runSearch, startSearch } from './run-search.ts'
 import type { ExploreOptions } from './settings.ts'
 
 // `synod explore` is the model checker: it visits every state that a model of a protocol can reach.
@@ -87,6 +76,7 @@ async function exploreUserProtocol(
   const limitedOptions = options.order === 'random' ? options : { maxStates: userProtocolStatesMax, ...options }
   const mainSearch = await searchModel(describedModel(description, skipped), limitedOptions)
 
+  // A user who has chosen an order or a limit gets exactly that search.
   const hasDefaultLimits = options.order === undefined && options.maxStates === undefined
   const result = hasDefaultLimits ? await addRandomWalks(mainSearch, options) : mainSearch
 
@@ -101,7 +91,8 @@ async function exploreUserProtocol(
 /** If the search stopped only because of the limit on states, samples longer runs, and adds what they find. */
 async function addRandomWalks(result: SearchResult, { seed = 1 }: ExploreOptions): Promise<SearchResult> {
   const { space, report, violation } = result
-  if (violation !== undefined || report.complete || report.interrupted || report.outOfMemory) return result
+  const stoppedAtLimit = violation === undefined && !report.complete && !report.interrupted && !report.outOfMemory
+  if (!stoppedAtLimit) return result
 
   const { report: walkReport, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }))
   const knownProperties = new Set(report.findings.map(({ property }) => property))
@@ -158,71 +149,6 @@ function reportResult(result: SearchResult, options: ExploreOptions, protocolFil
   if (violation !== undefined) return exitCodes.failed
   if (report.outOfMemory) return exitCodes.unknown
   return report.interrupted ? exitCodes.interrupted : exitCodes.ok
-}
-
-/**
- * Chooses the search algorithm: depth first with sleep sets (which skip equivalent orders of independent events), a
- * plain breadth-first or depth-first search, or random walks. Throws `UsageError` if the options do not fit together.
- */
-function startSearch(model: string, space: Space, options: ExploreOptions): Searching {
-  const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
-  const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
-  // With --all, the search goes on after a violation.
-  const stop = all ? 'never' : 'violation'
-
-  if (walks !== undefined && order !== 'random') throw new UsageError('--walks requires --order random')
-  if (sleepSets) {
-    if (order === 'breadth' || order === 'random')
-      throw new UsageError(`--sleep-sets searches depth first, so it cannot be combined with --order ${order}`)
-    // `independence` says which of the model's events can be swapped without changing the result.
-    if (space.independence === undefined) throw new UsageError(sleepSetsUnsupported(model))
-    return searchingWithSleepSets(space, { ...limits, stop })
-  }
-
-  if (order !== 'random') return searching(space, { ...limits, order: order ?? 'breadth', stop })
-  if (all)
-    throw new UsageError('--all cannot be combined with --order random: random walks stop at the first violation')
-  return walking(space, { ...limits, ...(walks !== undefined && { walks }) })
-}
-
-function sleepSetsUnsupported(model: string): string {
-  return (
-    `--sleep-sets cannot be used, because it is unknown which events of ${model} commute. It works for models of nodes ` +
-    'and messages, but not for abstract specifications, --symmetry 1 or --duplicating 1'
-  )
-}
-
-/** Runs a search until it ends or the user presses Ctrl-C, and shows its progress meanwhile. */
-async function runSearch(search: Searching): Promise<{ readonly report: SearchReport; readonly interrupted: boolean }> {
-  const began = performance.now()
-  let progress: Progress = { states: 0, depth: 0 }
-  const line = new ProgressLine(() => progressText(progress, (performance.now() - began) / 1000))
-  const interruption = new Interruption()
-
-  try {
-    for (;;) {
-      // The search is a generator that yields its progress after each batch of states. Passing false to `next` makes
-      // it stop early, and return its report so far. `deterministically` makes clocks and random numbers throw
-      // meanwhile, because a protocol that used them would have outcomes that the search never sees.
-      const { done, value } = deterministically(() => search.next(!interruption.happened))
-      if (done === true) return { report: value, interrupted: interruption.happened }
-      progress = value
-
-      // Let signals and timers run between two batches of states.
-      await setImmediate()
-    }
-  } catch (error) {
-    // The search throws `NamesMatter` if --symmetry was given, but the protocol's nodes are not interchangeable.
-    throw error instanceof NamesMatter ? new UsageError(error.message, { cause: error }) : error
-  } finally {
-    interruption.release()
-    line.end()
-  }
-}
-
-function progressText({ states, depth }: Progress, seconds: number): string {
-  const rate = grouped(Math.round(states / seconds), 0)
-  return `${grouped(states, 0)} states, depth ${depth}, ${rate} states/s`
 }
 
 function explorationOf(model: string, bounds: Chosen, { property, text, start, path }: Finding): Exploration {

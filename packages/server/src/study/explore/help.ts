@@ -37,10 +37,10 @@ const listWidth = 78
  */
 export function addModels(command: Command, argv: readonly string[]): void {
   // `argv` is `node synod explore …` or `node synod help explore …`.
-  const wantsHelp = argv[2] === 'help' || argv.includes('--help') || argv.includes('-h')
+  const [, , subcommand, ...words] = argv
+  const wantsHelp = subcommand === 'help' || argv.includes('--help') || argv.includes('-h')
   if (!wantsHelp) return addAllBounds(command)
 
-  const words = argv.slice(3)
   // A user's protocol is named by its file, and `userFileModel` has the bounds that all such protocols share.
   const builtInModel = models.find(({ name }) => words.includes(name))
   const model = builtInModel ?? (words.some(isFile) ? userFileModel : undefined)

@@ -15,11 +15,12 @@ const example = join(root, 'examples/sequencer.ts')
 mkdirSync(join(root, '.cache'), { recursive: true })
 const folder = mkdtempSync(join(root, '.cache/own-protocol-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
+/** Where the model checker saves a counterexample. */
 const artefact = join(folder, 'found.json')
 
 let copies = 0
 /** Writes a copy of the example with one replacement. Each copy has a new path, because modules are cached. */
-function variant(old: string, replacement: string): string {
+function exampleWithReplacement(old: string, replacement: string): string {
   const text = readFileSync(example, 'utf8')
   expect(text).toContain(old)
   const file = join(folder, `${copies++}.ts`)
@@ -29,18 +30,12 @@ function variant(old: string, replacement: string): string {
 
 /** Runs the model checker with small bounds. */
 function explore(file: string, ...flags: string[]): ReturnType<typeof runHere> {
-  return runHere([
-    'explore',
-    file,
-    '--artefact',
-    artefact,
-    ...'--nodes 2 --timeouts 1 --crashes 0'.split(' '),
-    ...flags,
-  ])
+  const smallBounds = ['--nodes', '2', '--timeouts', '1', '--crashes', '0']
+  return runHere(['explore', file, '--artefact', artefact, ...smallBounds, ...flags])
 }
 
 /** Runs the simulator for a few short runs. Returns the name of the first violation, or undefined if there is none. */
-async function simulated(file: string): Promise<string | undefined> {
+async function firstSimulatedViolation(file: string): Promise<string | undefined> {
   const subject = await subjectOfFile(file)
   for (let seed = 1; seed <= 3; seed++) {
     const plan = drawPlan(subject, seed, { nodes: 2, duration: 1000, load: 100 })
@@ -60,14 +55,14 @@ async function simulated(file: string): Promise<string | undefined> {
   return undefined
 }
 
-/**
- * The first words of a comment in the example's method `request`. Tests insert code by replacing these words. That code
- * must end in `//`, so that the rest of the line remains a comment.
- */
-const inRequest = '// Reads go through'
+/** Writes a copy of the example that runs this statement in its handler for client requests. */
+function withStatementInRequest(statement: string): string {
+  const commentInHandler = '// Reads go through'
+  return exampleWithReplacement(commentInHandler, `${statement} ${commentInHandler}`)
+}
 
 test('a correct log passes both, and the model checker states its bounds', async () => {
-  expect(await simulated(example)).toBeUndefined()
+  expect(await firstSimulatedViolation(example)).toBeUndefined()
 
   const { code, stdout } = await explore(example, '--crashes', '1')
   expect(stdout).toMatch(/^sequencer --nodes 2 --inputs 2 --timeouts 1 .*more timeouts than 1.*within these bounds/s)
@@ -75,16 +70,21 @@ test('a correct log passes both, and the model checker states its bounds', async
 })
 
 test.each([
-  [
-    'a stale read',
-    inRequest,
-    "if (request.operation.type === 'get') return this.env.respond(request.id, this.state.values[request.operation.key] ?? '') //",
-  ],
-  ['a command that is applied twice', 'log.some(({ id }) => id === request.id)', 'false'],
-])('both find %s, and the counterexample replays and has a recording', async (_, old, replacement) => {
-  const file = variant(old, replacement)
+  {
+    bug: 'a stale read',
+    plant: () =>
+      withStatementInRequest(
+        "if (request.operation.type === 'get') return this.env.respond(request.id, this.state.values[request.operation.key] ?? '')",
+      ),
+  },
+  {
+    bug: 'a command that is applied twice',
+    plant: () => exampleWithReplacement('log.some(({ id }) => id === request.id)', 'false'),
+  },
+])('both find $bug, and the counterexample replays and has a recording', async ({ plant }) => {
+  const file = plant()
 
-  expect(await simulated(file)).toBe('linearizability')
+  expect(await firstSimulatedViolation(file)).toBe('linearizability')
   expect((await explore(file, '--duplicates', '1')).stdout).toContain('Violated: linearizability')
 
   // The recording shows the violation at its last step.
@@ -99,46 +99,63 @@ test.each([
 })
 
 test('a log that never responds makes no progress', async () => {
-  expect(await simulated(variant('const value =', 'return; const value ='))).toBe('progress')
+  const returnsBeforeResponding = exampleWithReplacement('const value =', 'return; const value =')
+
+  expect(await firstSimulatedViolation(returnsBeforeResponding)).toBe('progress')
 })
 
-// Each row is a statement to insert, the exit code, and a part of the output. 2 means that the protocol cannot be
-// explored, 1 that it has a violation, and 0 that the search passes.
+const exit = { passes: 0, violation: 1, cannotExplore: 2 }
+
 test.each([
-  ['this.state.seen = new Set()', 2, 'state.seen is a Set'],
-  ['this.env.persist({ seen: new Set() })', 2, 'record.seen is a Set'],
-  ['this.state.self = this.state', 2, 'state.self is a circular reference'],
-  ["request.self = request; this.env.send('a', request)", 2, 'message.self is a circular reference'],
-  ['this.count = request.id', 2, 'changes the field `count`'],
-  ['Math.random()', 2, 'it called Math.random'],
-  ['Date.now()', 2, 'it called Date.now'],
-  ['setTimeout(() => {})', 2, 'use env.setTimer'],
-  ['this.env.now()', 2, 'has no clock'],
-  ['this.env.choose(1000)', 0, '\n  results of choose(n)'],
-  ['this.env.respond(request, 1)', 1, 'needs the id of a request'],
-  ['request.missing.field', 1, 'Violated: assertions'],
-])('the model checker explains `%s` in a handler', async (statement, exitCode, message) => {
-  const { code, stdout, stderr } = await explore(variant(inRequest, `${statement} //`), '--inputs', '1')
+  { statement: 'this.state.seen = new Set()', exitCode: exit.cannotExplore, message: 'state.seen is a Set' },
+  { statement: 'this.env.persist({ seen: new Set() })', exitCode: exit.cannotExplore, message: 'record.seen is a Set' },
+  {
+    statement: 'this.state.self = this.state',
+    exitCode: exit.cannotExplore,
+    message: 'state.self is a circular reference',
+  },
+  {
+    statement: "request.self = request; this.env.send('a', request)",
+    exitCode: exit.cannotExplore,
+    message: 'message.self is a circular reference',
+  },
+  { statement: 'this.count = request.id', exitCode: exit.cannotExplore, message: 'changes the field `count`' },
+  { statement: 'Math.random()', exitCode: exit.cannotExplore, message: 'it called Math.random' },
+  { statement: 'Date.now()', exitCode: exit.cannotExplore, message: 'it called Date.now' },
+  { statement: 'setTimeout(() => {})', exitCode: exit.cannotExplore, message: 'use env.setTimer' },
+  { statement: 'this.env.now()', exitCode: exit.cannotExplore, message: 'has no clock' },
+  // There are too many results to try them all, so they are listed among the things that were not explored.
+  { statement: 'this.env.choose(1000)', exitCode: exit.passes, message: '\n  results of choose(n)' },
+  { statement: 'this.env.respond(request, 1)', exitCode: exit.violation, message: 'needs the id of a request' },
+  { statement: 'request.missing.field', exitCode: exit.violation, message: 'Violated: assertions' },
+])('the model checker explains $statement in a handler', async ({ statement, exitCode, message }) => {
+  const { code, stdout, stderr } = await explore(withStatementInRequest(statement), '--inputs', '1')
 
   expect(stdout + stderr).toContain(message)
   expect(code).toBe(exitCode)
 })
 
 test('the model checker refuses a random value that is drawn only at startup', async () => {
-  const { code, stderr } = await explore(variant('start(): void {', 'start(): void { Math.random();'))
+  const { code, stderr } = await explore(exampleWithReplacement('start(): void {', 'start(): void { Math.random();'))
 
-  expect([code, stderr]).toEqual([2, expect.stringContaining('it called Math.random')])
+  expect(stderr).toContain('it called Math.random')
+  expect(code).toBe(exit.cannotExplore)
 })
 
 test('an invariant that must see every event is skipped, instead of raising a false alarm', async () => {
-  // This invariant fails if it first sees a node whose log is not empty, as it does when it is created for each state.
-  const watch =
-    "(seen = new Set()) => ({ id, state }) => seen.has(id) || state.log.length === 0 ? void seen.add(id) : 'no'"
+  // This invariant requires each node's log to be empty when it first sees the node. The model checker creates
+  // invariants anew for each state, so this one would fail in any state with a log entry.
+  const watch = `() => {
+    const seen = new Set()
+    return ({ id, state }) => {
+      if (!seen.has(id) && state.log.length > 0) return 'no'
+      seen.add(id)
+    }
+  }`
+  // The invariant goes into the options of `describeProtocol`, in place of `pace`.
+  const file = exampleWithReplacement('pace: 100,', `invariants: [{ name: 'starts empty', watch: ${watch} }],`)
 
-  const { code, stdout } = await explore(
-    // The invariant goes into the options of `describeProtocol`, in place of `pace`.
-    variant('pace: 100,', `invariants: [{ name: 'starts empty', watch: ${watch} }],`),
-  )
+  const { code, stdout } = await explore(file)
 
   expect(stdout).toContain('\n  the invariant "starts empty"')
   expect(code).toBe(0)

@@ -1,7 +1,7 @@
 /**
- * The script of the interactive timeline that `synod check --html` writes. It runs inside the page, imports nothing,
- * and reads its input from JSON that is embedded in the page. Text from a history is always inserted as text nodes,
- * never as markup.
+ * The script of the interactive timeline that `synod check --html` writes. Its text is pasted into the page, so it must
+ * be a single file that imports only types. It reads its input from JSON that is embedded in the page. Text from a
+ * history is always inserted as text nodes, never as markup.
  *
  * A history lists the operations ("calls") that clients made. It is linearizable if the calls can be put in one valid
  * order. The history is divided into partitions that are checked separately, such as one for each key. If the check
@@ -29,6 +29,15 @@ export interface Picture {
 const laneHeight = 34
 const boxHeight = 24
 const marginLeft = 12
+const marginRight = 12
+/** How far the box of a call with an unknown outcome extends beyond a spare column after the last instant. */
+const openEndOverhang = 24
+/** A box fills only this share of its last column, which leaves a gap before the next box. */
+const lastColumnShare = 0.7
+/** A box that begins this close to the right edge of the view cannot be read. */
+const readableWidthMin = 40
+/** The position of a caption's baseline, from the top left corner of its box. */
+const captionOffset = { x: 4, y: 16 }
 /** The number of pixels to draw beyond each edge of the visible area. */
 const overscan = 400
 /** The width of a column in pixels, at each zoom level. */
@@ -164,6 +173,8 @@ class Chart {
     return call
   }
 
+  // Layout
+
   /**
    * Computes the position of every box. The horizontal axis is not to scale: it shows only the order of the instants at
    * which calls begin or end. An instant normally gets one column. But if one call of a client ends at the instant at
@@ -178,7 +189,7 @@ class Chart {
     const { columnsAt, endOfColumns } = assignColumns(callsAt, columnWidth)
 
     // A call with an unknown outcome never ends, so its box extends beyond the last instant, up to here.
-    const openEnd = endOfColumns + columnWidth + 24
+    const openEnd = endOfColumns + columnWidth + openEndOverhang
 
     const lanes = new Set(shownCalls.map((id) => this.callById(id).lane))
     this.shownLanes = [...lanes].toSorted((a, b) => this.compareLanes(a, b))
@@ -198,13 +209,12 @@ class Chart {
         return left + columnWidth * column
       }
 
-      // A box fills only part of its last column, which leaves a gap before the next box.
       const left = columnLeft(from, 'start')
-      const right = to === undefined ? openEnd : columnLeft(to, 'end') + columnWidth * 0.7
+      const right = to === undefined ? openEnd : columnLeft(to, 'end') + columnWidth * lastColumnShare
       return { call: id, row: rowOfLane.get(lane) ?? 0, left, right }
     })
 
-    this.drawLanes(openEnd + 12)
+    this.drawLanes(openEnd + marginRight)
   }
 
   /** Replaces everything that is drawn with empty lanes. `drawVisibleBoxes` then fills them. */
@@ -247,6 +257,8 @@ class Chart {
     return Number.isNaN(difference) ? a - b : difference
   }
 
+  // Drawing the boxes
+
   /**
    * Creates the elements for the boxes in view, and removes the others, because a history may have ten thousand calls.
    * The focused box always keeps its element, or the keyboard focus would be lost.
@@ -285,7 +297,7 @@ class Chart {
       d: `M ${right} ${top} H ${left} V ${bottom} H ${right}${closing}`,
     })
 
-    const text = appendSvg(group, 'text', { x: String(left + 4), y: String(top + 16) })
+    const text = appendSvg(group, 'text', { x: String(left + captionOffset.x), y: String(top + captionOffset.y) })
     text.textContent = captionOf(call, right - left)
 
     group.addEventListener('pointerenter', () => {
@@ -307,6 +319,8 @@ class Chart {
     const detailsClass = id === this.detailedCall ? ' pointed' : ''
     return `call ${outcome} ${mark}${routeClass}${detailsClass}`
   }
+
+  // Pinning and the keyboard focus
 
   private togglePin(id: number): void {
     this.setPinned(this.pinnedCall === id ? undefined : id)
@@ -380,8 +394,8 @@ class Chart {
 
     const box = this.boxes.find(({ call }) => call === id)
     const { scrollLeft } = this.scroller
-    // A box that begins in the last 40 pixels is too close to the edge to be read.
-    const isOutOfView = box !== undefined && (box.left < scrollLeft || box.left > scrollLeft + this.visibleWidth - 40)
+    const lastReadableLeft = scrollLeft + this.visibleWidth - readableWidthMin
+    const isOutOfView = box !== undefined && (box.left < scrollLeft || box.left > lastReadableLeft)
     if (isOutOfView) this.scroller.scrollLeft = box.left - this.visibleWidth / 3
 
     this.drawVisibleBoxes()
@@ -390,6 +404,8 @@ class Chart {
     element?.focus({ preventScroll: true })
     this.reveal()
   }
+
+  // The details panel and the route
 
   /**
    * Shows the details of a call: the best partial linearization that contains it, and the states around it. With
@@ -470,7 +486,8 @@ class Chart {
       const nearStartOfBox = Math.min(box.left + 6, box.right)
       const x = Math.max(previousX + 1, nearStartOfBox)
       previousX = x
-      return [{ x, y: centerYOf(box.row) + boxHeight / 2 - 2, number: i + 1 }]
+      const nearBottomOfBox = centerYOf(box.row) + boxHeight / 2 - 2
+      return [{ x, y: nearBottomOfBox, number: i + 1 }]
     })
 
     appendSvg(this.route, 'polyline', { points: points.map(({ x, y }) => `${x},${y}`).join(' ') })

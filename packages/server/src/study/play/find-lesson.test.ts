@@ -19,15 +19,14 @@ const lessons = readdirSync(folder).map((file): ListedLesson => {
   }
 })
 
-// A lesson, three chapters and two protocols.
 test.each([
-  ['figure-8', 'figure-8'],
-  ['raft', 'a-leader-is-lost'],
-  ['paxos', 'one-proposer'],
-  ['blockchains', 'proof-of-work'],
-  ['multi-paxos', 'one-phase-for-all'],
-  ['dolev-strong', 'two-signed-values'],
-])('synod play %s opens %s', (name, lesson) => {
+  { kind: 'lesson', name: 'figure-8', lesson: 'figure-8' },
+  { kind: 'chapter', name: 'raft', lesson: 'a-leader-is-lost' },
+  { kind: 'chapter', name: 'paxos', lesson: 'one-proposer' },
+  { kind: 'chapter', name: 'blockchains', lesson: 'proof-of-work' },
+  { kind: 'protocol', name: 'multi-paxos', lesson: 'one-phase-for-all' },
+  { kind: 'protocol', name: 'dolev-strong', lesson: 'two-signed-values' },
+])('the $kind name $name opens $lesson', ({ name, lesson }) => {
   expect(findLesson(name, lessons)).toBe(lesson)
 })
 

@@ -22,7 +22,8 @@ import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 // - `t=MS` is a time in the lesson's free play, and `challenge` is the lesson's challenge.
 // - `r=…` is a shared run, and `file` is the replay file that was given to the command.
 //
-// The cluster's members are named a, b and c. Highlighted elements have the class `lit`.
+// The cluster's members are named a, b and c. Highlighted elements have the class `lit`. The tests are independent, and
+// share one file only because building the site is slow.
 
 const web = join(import.meta.dirname, '../../../../web')
 const site = join(import.meta.dirname, '../../../dist/site')
@@ -47,10 +48,15 @@ afterAll(async () => {
   await server.ended()
 })
 
-const screens = [
-  { name: 'a large screen', width: 1440, height: 900, colorScheme: 'light', reducedMotion: 'reduce' },
-  { name: 'a phone', width: 390, height: 844, colorScheme: 'dark', reducedMotion: 'reduce' },
-] as const
+const largeScreen = {
+  name: 'a large screen',
+  width: 1440,
+  height: 900,
+  colorScheme: 'light',
+  reducedMotion: 'reduce',
+} as const
+const phone = { name: 'a phone', width: 390, height: 844, colorScheme: 'dark', reducedMotion: 'reduce' } as const
+const screens = [largeScreen, phone]
 
 interface Screen {
   readonly width: number
@@ -60,7 +66,7 @@ interface Screen {
 }
 
 /** Opens the playground. The test fails if the page throws, logs anything, or contacts another host. */
-async function open(hash: string, { width, height, ...options }: Screen = screens[0]): Promise<Page> {
+async function open(hash: string, { width, height, ...options }: Screen = largeScreen): Promise<Page> {
   const context = await browser.newContext({ viewport: { width, height }, ...options })
   const page = await context.newPage()
 
@@ -92,6 +98,7 @@ async function isTooWide(page: Page): Promise<boolean> {
   return page.evaluate<boolean>('document.documentElement.scrollWidth > innerWidth')
 }
 
+/** Runs the accessibility checker axe in the page. */
 async function accessibilityViolations(page: Page): Promise<string[]> {
   if (await page.evaluate<boolean>('window.axe === undefined')) await page.evaluate(axe)
   return page.evaluate<string[]>(`axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) =>
@@ -107,6 +114,7 @@ const heading = (page: Page): Promise<string | null> => page.locator('h1').textC
 const playSteps = `(async () => {
   const misfits = []
   const box = (selector) => document.querySelector(selector).getBoundingClientRect()
+  // Tests a point every 10 units along the outline.
   const crossesCaption = (outline) => {
     const captions = [...outline.parentNode.querySelectorAll('.member .state')].map((text) => text.getBoundingClientRect())
     return Array.from({ length: outline.getTotalLength() / 10 }, (_, i) => outline.getPointAtLength(10 * i))
@@ -124,10 +132,10 @@ const playSteps = `(async () => {
   return misfits
 })()`
 
-// To save time, each lesson is played once. The lessons alternate between the two screens.
 describe.each(screens)('on $name', (screen) => {
   test('each lesson plays to its end, and the front page remembers it', { timeout: 300_000 }, async () => {
     const page = await open('', screen)
+    // To save time, each lesson is played once. The lessons alternate between the two screens.
     const assigned = lessons.filter((_, i) => screens[i % 2] === screen)
 
     for (const name of assigned) {
@@ -150,16 +158,23 @@ describe.each(screens)('on $name', (screen) => {
     expect(await accessibilityViolations(page)).toEqual([])
   })
 
-  test('a student solves a challenge', async () => {
+  test("a lesson's link to the source code leads to an anchor that exists", async () => {
     const page = await open('#s=a-leader-is-lost&step=99', screen)
 
-    // The link to the source code leads to an anchor that exists.
-    const source = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
-    expect(await (await fetch(`${address}${source}`)).text()).toContain(`id="${source?.split('#')[1]}"`)
+    const link = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
+    const sourcePage = await fetch(`${address}${link}`)
+
+    const anchor = link?.split('#')[1]
+    expect(await sourcePage.text()).toContain(`id="${anchor}"`)
+  })
+
+  test('a student solves a challenge', async () => {
+    const page = await open('#s=a-leader-is-lost&step=99', screen)
 
     await page.getByRole('link', { name: 'Try the challenge' }).click()
     await page.getByRole('button', { name: 'Freeze' }).click()
     await expect.poll(() => heading(page)).toBe('a freezes')
+    // Move the time slider to the end of the run.
     await page.getByLabel('Moment').press('End')
     await page.locator('.solved .explanation').waitFor()
     expect(await isTooWide(page)).toBe(false)
@@ -218,7 +233,7 @@ describe.each(screens)('on $name', (screen) => {
 test.each(['figure-8&step=10', 'joint-consensus&step=5', 'raft-and-multi-paxos&step=3', 'proof-of-stake&step=8'])(
   'the highlights of %s are in view on a phone with the browser’s bars',
   async (step) => {
-    const page = await open(`#s=${step}`, { ...screens[1], height: 664 })
+    const page = await open(`#s=${step}`, { ...phone, height: 664 })
     await page.locator('.lit').first().waitFor()
 
     const smallestVisibleShare = (): Promise<number> =>
@@ -231,8 +246,10 @@ test.each(['figure-8&step=10', 'joint-consensus&step=5', 'raft-and-multi-paxos&s
   },
 )
 
+// Lessons and free play
+
 test('the arrow keys turn the pages of a lesson, which highlights a step when its animation ends', async () => {
-  const page = await open('', { ...screens[0], reducedMotion: 'no-preference' })
+  const page = await open('', { ...largeScreen, reducedMotion: 'no-preference' })
   await page.locator('li a[href="#s=figure-8"]').click()
   await page.locator('.lit').first().waitFor()
 
@@ -341,13 +358,17 @@ test('the manual opens, and all of its links lead to a file', async () => {
     const html = readFileSync(join(manual, name), 'utf8')
     // The content security policy would block an inline style.
     expect(html).not.toContain(' style="')
-    for (const [, path = ''] of html.matchAll(/ (?:href|src)="([^"#:]+)["#]/g))
+    // Captures the path of a link, without its fragment. A link with a colon leads to another site.
+    const localLink = / (?:href|src)="([^"#:]+)["#]/g
+    for (const [, path = ''] of html.matchAll(localLink))
       expect(existsSync(join(manual, path)), `${name}: ${path}`).toBe(true)
   }
 })
 
+// Shared runs and replay files
+
 test('a link from a phone shows the same run elsewhere, and the simulator replays a saved one', async () => {
-  const page = await open('#s=cut-in-two&t=1250', screens[1])
+  const page = await open('#s=cut-in-two&t=1250', phone)
 
   await page.getByRole('button', { name: 'b', exact: true }).click()
   await page.getByRole('button', { name: 'Crash', exact: true }).click()
@@ -367,14 +388,13 @@ test('the browser and the command line compute the same trace for each protocol'
   const page = await open('')
 
   // One lesson for each protocol. A plan with `without` has rules switched off, which only the page can do.
-  const byProtocol = new Map(
-    lessons.flatMap((name) => {
-      const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as { plan?: Plan }
-      return plan === undefined || 'without' in plan ? [] : [[plan.protocol, name] as const]
-    }),
-  )
+  const lessonByProtocol = new Map<string, string>()
+  for (const name of lessons) {
+    const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as { plan?: Plan }
+    if (plan !== undefined && !('without' in plan)) lessonByProtocol.set(plan.protocol, name)
+  }
 
-  for (const [protocol, name] of byProtocol) {
+  for (const [protocol, name] of lessonByProtocol) {
     await page.goto(`${address}#s=${name}&t=1000`)
     // The header links to the current lesson, so this waits until the lesson has loaded.
     await page.locator(`header a[href="#s=${name}"]`).waitFor()
@@ -383,10 +403,12 @@ test('the browser and the command line compute the same trace for each protocol'
   }
 })
 
+// The command's arguments
+
 test.each([
-  ['two-liars.json', 'Both values are proposed in round 1'],
-  ['two-registers.json', 'No order of the operations explains the answers'],
-])('synod play %s shows what is wrong', async (file, violation) => {
+  { file: 'two-liars.json', violation: 'Both values are proposed in round 1' },
+  { file: 'two-registers.json', violation: 'No order of the operations explains the answers' },
+])('synod play $file shows what is wrong', async ({ file, violation }) => {
   const command = synod(['play', join(web, 'testdata', file), '--no-open'])
   const [, url = ''] = await command.said(/at (http:\S+)#file/)
   const page = await browser.newPage()
@@ -427,7 +449,8 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   const file = join(folder.path, 'run.json')
   const module = join(web, '../../examples/paxos.ts')
   const protocol = await findProtocol(module)
-  const plan = protocol.draw(1, { nodes: 3, duration: 2000, without: 'all' })
+  const seed = 1
+  const plan = protocol.draw(seed, { nodes: 3, duration: 2000, without: 'all' })
   const artefact = { plan, violation: undefined, trace: protocol.run(plan).trace.hash }
   // A replay file may contain a recording of the run. Without one, the protocol's module is needed to show the run.
   writeArtefactFile(file, artefact)
@@ -475,6 +498,7 @@ test('the front page is small, and a lesson loads only its own protocol', async 
   await page.goto(`${address}#s=figure-8`)
   await page.locator('.logs').waitFor()
   const files = await page.evaluate<string>(`performance.getEntriesByType('resource').map(({ name }) => name).join()`)
+  // Each protocol's code is in a file that is named like `raft-subject`.
   expect(new Set(files.match(/[a-z-]+-subject/g))).toEqual(new Set(['raft-subject']))
   expect(await loadedKilobytes(page)).toBeLessThan(215)
 })

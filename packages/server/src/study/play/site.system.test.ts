@@ -53,6 +53,10 @@ test('the files of the folder are served, and no others', async () => {
   // None of these is a file of the site. The first two lead to the secret if they are resolved on the disk.
   for (const path of ['/../secret', '/%2e%2e/secret', '/assets', '//secret'])
     expect((await fetchFile(path)).status, path).toBe(404)
+})
+
+test('a POST request is refused', async () => {
+  const fetchFile = await startSite()
 
   expect((await fetchFile('/', 'POST')).status).toBe(405)
 })
@@ -66,19 +70,21 @@ test('a request with a foreign Host header is refused', async () => {
     expect((await fetchFile('/', 'GET', host)).status).toBe(403)
 })
 
-// Each row is the text of a replay file, and a part of the error: no replay file at all, a run of an unknown protocol,
-// and a run of a protocol that is called raft but has other settings.
+/** The text of a replay file for a Raft run, with these fields of its plan replaced. */
+function raftRunWith(changes: { protocol?: string; settings?: null }): string {
+  const seed = 1
+  return writeArtefact({ plan: { ...drawPlan(raftSubject, seed), ...changes }, violation: undefined, trace: '' })
+}
+
 test.each([
-  ['{}', 'cannot be replayed'],
-  [
-    writeArtefact({ plan: { ...drawPlan(raftSubject, 1), protocol: 'mine' }, violation: undefined, trace: '' }),
-    'not a built-in protocol',
-  ],
-  [
-    writeArtefact({ plan: { ...drawPlan(raftSubject, 1), settings: null }, violation: undefined, trace: '' }),
-    'your own protocol that is also called raft',
-  ],
-])('%.20s is refused before anything is served', async (text, reason) => {
+  { what: 'JSON that is not a replay file', text: '{}', reason: 'cannot be replayed' },
+  { what: 'a run of an unknown protocol', text: raftRunWith({ protocol: 'mine' }), reason: 'not a built-in protocol' },
+  {
+    what: "a run of raft without Raft's settings",
+    text: raftRunWith({ settings: null }),
+    reason: 'your own protocol that is also called raft',
+  },
+])('$what is refused before anything is served', async ({ text, reason }) => {
   using folder = temporaryFolder()
   const file = join(folder.path, 'run.json')
   writeFileSync(file, text)

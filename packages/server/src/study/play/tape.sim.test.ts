@@ -12,7 +12,9 @@ import { recordTape } from './tape.ts'
 
 // This protocol has the name of a built-in one, but different settings, so the built-in one must not stand in for it.
 const subject = await subjectOfFile(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
-const plan = drawPlan(subject, 1, { nodes: 3, duration: 2000, without: 'all' })
+const seed = 1
+// `without: 'all'` leaves out every kind of fault.
+const plan = drawPlan(subject, seed, { nodes: 3, duration: 2000, without: 'all' })
 const trace = simulate(subject, plan).trace.hash
 const withoutRecording = writeArtefact({ plan, violation: undefined, trace })
 const noSizeLimit = Infinity
@@ -33,10 +35,10 @@ test('a run that is too long to record needs its module', () => {
 })
 
 test.each([
-  [{ end: -1 }, 'run.json: recording.end: expected a time'],
-  [{ changes: [{ at: 0, id: 'z' }] }, 'run.json: recording.changes[0].id: expected one of a, b, c'],
-  [{ messages: undefined }, 'run.json: recording.messages is missing'],
-])('a recording with %j is rejected', (damage, message) => {
+  { damage: { end: -1 }, message: 'run.json: recording.end: expected a time' },
+  { damage: { changes: [{ at: 0, id: 'z' }] }, message: 'run.json: recording.changes[0].id: expected one of a, b, c' },
+  { damage: { messages: undefined }, message: 'run.json: recording.messages is missing' },
+])('a recording with $damage is rejected', ({ damage, message }) => {
   expect(() => checkRun('run.json', withTape(withoutRecording, { ...tape, ...damage } as Tape))).toThrow(message)
 })
 

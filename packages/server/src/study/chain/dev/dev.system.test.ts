@@ -10,6 +10,7 @@ import { synod, temporaryFolder } from '../../../../test/fixtures/processes.ts'
 // on standard input, with a short block interval. The nodes are a to d, and alice starts with 10. `wait N` waits for N
 // blocks, and a line such as `#3 a` announces a block. `running.said` waits until the output matches.
 
+/** Alice spends all her money on each side of a partition. */
 const doubleSpend = `partition a b | c d
 pay alice bob 10 at a
 pay alice carol 10 at c
@@ -22,7 +23,7 @@ quit
 `
 
 /** The arguments that run a fast chain in this folder, on free ports. */
-async function flagsFor(folder: string, engine: ChainEngineName): Promise<string[]> {
+async function chainDevArguments(folder: string, engine: ChainEngineName): Promise<string[]> {
   // One port each for the nodes a to d, and for e and f, which join in some tests.
   const port = String(await freePorts(6))
   const interval = engine === 'proof-of-work' ? '100' : '300'
@@ -30,10 +31,11 @@ async function flagsFor(folder: string, engine: ChainEngineName): Promise<string
   return [...flags.split(' '), join(folder, 'chain')]
 }
 
-/** Runs `doubleSpend`, and checks that each side accepts its own payment, and that one survives the healing. */
-async function spendTwice(engine: ChainEngineName): Promise<void> {
+test.each(chainEngineNames)('%s: only one of two conflicting payments survives a partition', async (engine) => {
   using folder = temporaryFolder()
-  const { code, stdout, stderr } = await synod(await flagsFor(folder.path, engine), { stdin: doubleSpend }).ended()
+  const { code, stdout, stderr } = await synod(await chainDevArguments(folder.path, engine), {
+    stdin: doubleSpend,
+  }).ended()
 
   expect(stderr).toBe('')
   expect(code).toBe(0)
@@ -46,23 +48,24 @@ async function spendTwice(engine: ChainEngineName): Promise<void> {
     expect.stringMatching(/^alice 0, bob (?:10, carol 0|0, carol 10): the same at a, b, c, d$/),
   ])
 
-  // Both payments are pending, and each is named by four characters of its ID. Then one side switches to the other's
-  // chain (it reorganizes), and either payment is dropped in favor of the other.
+  // The output must have these lines, in this order. A payment is named by four characters of its ID.
+  //
+  //   3f2c: pending at a, b
+  //   9b1e: pending at c, d
+  //   c, d reorganize: undo 3, 2; redo 2, 3, 4        (either side may switch to the other's chain)
+  //   9b1e is dropped: payment 1 of alice is 3f2c     (or the other way round)
   const bothPending = String.raw`(?<toBob>\w{4}): pending at a, b\n[^]*(?<toCarol>\w{4}): pending at c, d\n`
   const dropped = (loser: string, winner: string): string =>
     String.raw`\k<${loser}> is dropped: payment 1 of alice is \k<${winner}>`
   const eitherDropped = `(?:${dropped('toBob', 'toCarol')}|${dropped('toCarol', 'toBob')})`
   expect(stdout).toMatch(new RegExp(`${bothPending}[^]*reorganizes?: undo [^]*${eitherDropped}\n`))
-}
-
-test('only one of two conflicting payments survives a partition', async () => {
-  await expect(spendTwice('proof-of-work')).resolves.toBe(undefined)
 })
 
 test('Ctrl-C interrupts a wait', async () => {
   using folder = temporaryFolder()
-  const running = synod(await flagsFor(folder.path, 'proof-of-work'), { stdin: 'wait 100000\nstatus\n' })
-  await running.said(/^#1 /m)
+  const running = synod(await chainDevArguments(folder.path, 'proof-of-work'), { stdin: 'wait 100000\nstatus\n' })
+  const firstBlock = /^#1 /m
+  await running.said(firstBlock)
 
   running.child.kill('SIGINT')
   const { code, stdout } = await running.ended()
@@ -74,7 +77,7 @@ test('Ctrl-C interrupts a wait', async () => {
 
 test('a damaged journal is reported with advice', async () => {
   using folder = temporaryFolder()
-  const flags = await flagsFor(folder.path, 'proof-of-stake')
+  const flags = await chainDevArguments(folder.path, 'proof-of-stake')
   await synod(flags, { stdin: 'wait 2\n' }).ended()
 
   const journal = openSync(join(folder.path, 'chain/proof-of-stake/b/journal-0000000001'), 'r+')
@@ -93,7 +96,7 @@ test('a damaged journal is reported with advice', async () => {
 
 test('a joiner is elected, resumes at the next start, and cannot return with an empty disk', async () => {
   using folder = temporaryFolder()
-  const flags = await flagsFor(folder.path, 'delegated-proof-of-stake')
+  const flags = await chainDevArguments(folder.path, 'delegated-proof-of-stake')
 
   // e joins and is elected, and then produces two blocks.
   const election = synod(flags, { stdin: 'join e\nelect a b c e\nwait 100000\n' })
@@ -113,16 +116,16 @@ test('a joiner is elected, resumes at the next start, and cannot return with an 
 
 test('wait does not wait for a joiner that no producer can reach', async () => {
   using folder = temporaryFolder()
-  const flags = await flagsFor(folder.path, 'proof-of-stake')
+  const flags = await chainDevArguments(folder.path, 'proof-of-stake')
 
   const { stdout } = await synod(flags, { stdin: 'join e\npartition a b c d | e\nwait 2\n' }).ended()
 
   expect(stdout).toContain('no producer can reach e\n')
 })
 
-test("a founder's missing directory ends the command with advice", async () => {
+test("an initial node's missing directory ends the command with advice", async () => {
   using folder = temporaryFolder()
-  const flags = await flagsFor(folder.path, 'proof-of-work')
+  const flags = await chainDevArguments(folder.path, 'proof-of-work')
   await synod(flags).ended()
   rmSync(join(folder.path, 'chain/proof-of-work/b'), { recursive: true })
 
@@ -133,12 +136,10 @@ test("a founder's missing directory ends the command with advice", async () => {
 })
 
 for (const engine of chainEngineNames) {
-  test(`${engine}: one payment survives, and the nodes resume one valid chain after kill -9`, async () => {
-    await spendTwice(engine)
-
+  test(`${engine}: the nodes resume one valid chain after kill -9`, async () => {
     // Five times, pay 1, wait for a few blocks, and kill the process. The chain must grow each time.
     using folder = temporaryFolder()
-    const flags = await flagsFor(folder.path, engine)
+    const flags = await chainDevArguments(folder.path, engine)
     let previousHeight = 0
     for (let restarts = 0; restarts < 5; restarts++) {
       const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
@@ -151,6 +152,7 @@ for (const engine of chainEngineNames) {
     const { stdout } = await synod(flags, { stdin: 'wait 2\naccounts\n' }).ended()
 
     expect(stdout).toMatch(/Resuming after block \d+\. Type help for the commands\.\n/)
+    // Blocks from the disk are not announced again.
     expect(stdout).not.toMatch(/^#1 /m)
     expect(stdout).toContain('alice 5, bob 5, carol 0: the same at a, b, c, d')
   })
@@ -160,7 +162,7 @@ test("a new chain points to another engine's stored chain", async () => {
   using folder = temporaryFolder()
   mkdirSync(join(folder.path, 'chain', 'proof-of-stake'), { recursive: true })
 
-  const { stdout } = await synod(await flagsFor(folder.path, 'proof-of-work'), { stdin: 'quit\n' }).ended()
+  const { stdout } = await synod(await chainDevArguments(folder.path, 'proof-of-work'), { stdin: 'quit\n' }).ended()
 
   expect(stdout).toContain('To resume the stored one instead, pass --engine proof-of-stake.')
 })

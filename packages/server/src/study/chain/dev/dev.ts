@@ -1,17 +1,16 @@
-import { createPrivateKey, createPublicKey, hash, type KeyObject } from 'node:crypto'
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
-import { isInstance, type Signs } from 'synod/internal/core'
-import { createDirectory, withResolvers, Ed25519Signatures } from 'synod/internal/runtime'
-import { guarded } from '../../../terminal/dev-directory.ts'
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { withResolvers } from 'synod/internal/runtime'
 import { onStopSignals } from '../../../terminal/stop-signals.ts'
-import { CommandError, exitCodes } from '../../../base/exit.ts'
+import { exitCodes } from '../../../base/exit.ts'
 import { founders, joiners } from './commands.ts'
 import { chainEngineNames, type ChainEngineName } from './engine-names.ts'
 import { chainEngines, type ChainSettings } from './engines.ts'
 import { Launcher } from './launcher.ts'
+import { playKeys } from './play-keys.ts'
 import { ChainSession } from './session.ts'
 import { Terminal } from './terminal.ts'
+import { loadOrCreateTiming } from './timing.ts'
 
 export interface ChainDevOptions {
   readonly engine: ChainEngineName
@@ -20,8 +19,6 @@ export interface ChainDevOptions {
   /** If undefined, an existing chain keeps its interval, and a new one gets the default. */
   readonly blockInterval?: number | undefined
 }
-
-const defaultBlockInterval = 2000
 
 /** The accounts of a new chain, with their money. */
 const balances = { alice: 10, bob: 0, carol: 0 }
@@ -51,7 +48,7 @@ export async function chainDev(options: ChainDevOptions): Promise<number> {
   // The first stop signal shuts the nodes down in order. A second one does not wait for that.
   const removeSignalHandlers = onStopSignals(exitNormally, exitAtOnce)
 
-  // The session and the launcher call each other, but only once both exist.
+  // The session and the launcher refer to each other. That is safe, because neither constructor calls the other.
   const session: ChainSession = new ChainSession(founders, {
     keys,
     accounts,
@@ -112,71 +109,4 @@ export async function chainDev(options: ChainDevOptions): Promise<number> {
     terminal.close()
     await launcher.close()
   }
-}
-
-/** The version of the format of chain.json, the file that stores a chain's timing. */
-const formatVersion = 2
-
-/** When a chain began, in seconds since 1970, and the milliseconds between its blocks. Neither may ever change. */
-type Timing = Pick<ChainSettings, 'time' | 'blockInterval'>
-
-/**
- * Reads the timing of the chain in this directory. If there is no chain, it stores the timing of one that begins now.
- */
-function loadOrCreateTiming(directory: string, requestedInterval: number | undefined): Timing {
-  // `guarded` turns an error of the file system into a message for the user.
-  return guarded(directory, () => {
-    const file = join(directory, 'chain.json')
-    createDirectory(directory)
-    if (existsSync(file)) return storedTiming(file, requestedInterval)
-
-    const blockInterval = requestedInterval ?? defaultBlockInterval
-    const time = Math.floor(Date.now() / 1000)
-
-    // Write under another name and then rename, so that a crash cannot leave half a file.
-    const temporary = `${file}-aside`
-    writeFileSync(temporary, `${JSON.stringify({ v: formatVersion, time, blockInterval })}\n`, { mode: 0o600 })
-    renameSync(temporary, file)
-    return { time, blockInterval }
-  })
-}
-
-/** Throws `CommandError` if the file cannot be understood, or the user has asked for another interval. */
-function storedTiming(file: string, requestedInterval: number | undefined): Timing {
-  const { v, time, blockInterval: stored } = fieldsIn(readFileSync(file, 'utf8'))
-  if (v !== formatVersion || typeof time !== 'number' || typeof stored !== 'number')
-    throw new CommandError(`${file} cannot be read by this version: use another --data-dir, or delete ${dirname(file)}`)
-
-  if (requestedInterval === undefined || requestedInterval === stored) return { time, blockInterval: stored }
-  throw new CommandError(
-    `this chain was created with --block-interval ${stored}: pass that value, use another --data-dir, or delete ${dirname(file)}`,
-  )
-}
-
-/** Returns no fields if the text is not JSON. */
-function fieldsIn(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...(JSON.parse(text) as object) }
-  } catch (error) {
-    if (isInstance(error, SyntaxError)) return {}
-    throw error
-  }
-}
-
-/** The PKCS #8 prefix of an Ed25519 private key. The 32-byte seed follows it. */
-const keyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
-
-/**
- * For each name, returns an object that signs as that name and verifies the signatures of all. The private keys are
- * derived from the names, so anyone can sign for any account. This is play money, and there is no secret to keep.
- */
-function playKeys(names: readonly string[]): ReadonlyMap<string, Signs> {
-  const keys = names.map((name) => [name, playKey(name)] as const)
-  const publicKeys = Object.fromEntries(keys.map(([name, key]) => [name, createPublicKey(key)]))
-  return new Map(keys.map(([name, key]) => [name, new Ed25519Signatures(key, publicKeys)]))
-}
-
-function playKey(name: string): KeyObject {
-  const seed = hash('sha256', `synod chain dev ${name}`, 'buffer')
-  return createPrivateKey({ key: Buffer.concat([keyPrefix, seed]), format: 'der', type: 'pkcs8' })
 }

@@ -26,7 +26,7 @@ export interface Schedule {
   readonly next: readonly NodeId[] | undefined
 }
 
-/** What a node reports to the session, which prints it. */
+/** What a node reports, so that it can be printed. */
 export interface MemberEvents {
   /** The node has read these blocks from its disk. */
   restored(blocks: readonly BlockId[]): void
@@ -39,7 +39,7 @@ export interface MemberEvents {
  * One node of `synod chain dev`. It runs in this process, with its own directory and port.
  *
  * The protocol tells us only that its chain (`state.applied`, from height 1 on) has changed. This class keeps a copy of
- * the block IDs, compares the two, and reports the new blocks and the reorganizations to the session.
+ * the block IDs, compares the two, and reports the new blocks and the reorganizations to `events`.
  */
 export class ChainMember {
   readonly id: NodeId
@@ -190,7 +190,8 @@ export class ChainMember {
     while (kept < applied.length && applied[kept]?.id === this.reportedChain[kept]) kept++
 
     // Replace everything above `kept` in our copy. The first such block has the height `kept + 1`.
-    const undone = this.reportedChain.splice(kept).map((_, i) => kept + 1 + i)
+    const removedIds = this.reportedChain.splice(kept)
+    const undone = removedIds.map((_, i) => kept + 1 + i)
     const added = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
     for (const { id } of added) this.reportedChain.push(id)
 

@@ -13,8 +13,10 @@ async function statusOf(heads: Readonly<Record<string, string>>): Promise<string
     print: (line) => void lines.push(line),
     startJoiner: async () => undefined,
   })
+  // `member.node` is a getter for the running protocol. Replace it with the two fields that `status` reads.
+  const twoBlocks = [{}, {}]
   for (const [id, member] of session.members)
-    Object.defineProperty(member, 'node', { value: { chain: { head: heads[id] }, state: { applied: [{}, {}] } } })
+    Object.defineProperty(member, 'node', { value: { chain: { head: heads[id] }, state: { applied: twoBlocks } } })
 
   await session.execute('status')
   return lines

@@ -1,21 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { present } from 'synod/internal/core'
 import type { NodeId, Signs } from 'synod/internal/core'
-import { paymentId, signPayment } from 'synod/internal/chain'
-import type { BlockId, ChainBlock, Payment } from 'synod/internal/chain'
+import { signPayment } from 'synod/internal/chain'
 import { CommandError, messageOf, UsageError } from '../../../base/exit.ts'
 import { founders, helpText, parseCommand } from './commands.ts'
 import type { DevCommand } from './commands.ts'
 import { ChainMember, paymentLifetime } from './member.ts'
-import type { MemberEvents, Reorganization, Schedule } from './member.ts'
+import type { Schedule } from './member.ts'
+import { ChainReporter, paymentName, reorganizationBatchMs } from './reporter.ts'
 
-/** Reorganizations within this time are printed together, because several nodes usually make the same one. */
-const reorganizationBatchMs = 100
 /** How long to wait for a payment to reach all connected nodes before reporting which ones have it. */
 const propagationMs = 1000
 const pollMs = 10
-/** The blocks of each side of a partition have a column of this width. */
-const columnWidth = 20
 
 /** The dependencies of `ChainSession`. */
 export interface SessionParts {
@@ -28,13 +24,12 @@ export interface SessionParts {
 }
 
 /**
- * Executes the commands of `synod chain dev`, and prints what happens to the chain. The first half of the class handles
- * the events that the nodes report, and the second half the user's commands.
+ * Executes the commands of `synod chain dev`. Its `reporter` prints what happens to the chain in the meantime.
  *
  * The nodes a to d, which begin the chain, are the founders. Nodes that are added later are joiners. A `ChainMember` is
  * the session's handle on one node, and `member.node` is the protocol instance that runs there.
  */
-export class ChainSession implements MemberEvents {
+export class ChainSession {
   readonly members: Map<NodeId, ChainMember>
   private readonly startJoiner: SessionParts['startJoiner']
   private readonly keys: ReadonlyMap<string, Signs>
@@ -42,17 +37,15 @@ export class ChainSession implements MemberEvents {
   private readonly print: (line: string) => void
   /** The nodes on each side of the current partition. Without a partition, all nodes are on one side. */
   private sides: readonly (readonly NodeId[])[]
-  /** Every node reports each block, but it is printed only once. These are the IDs of the blocks not to print again. */
-  private readonly printedBlocks = new Set<string>()
-  /** The reorganizations that wait to be printed together. */
-  private reorganizations: Reorganization[] = []
-  /** Payments that this session has made, and that may still get into a chain. */
-  private readonly payments = new Set<Payment>()
+  private readonly reporter: ChainReporter
   private isOver = false
 
   constructor(ids: readonly NodeId[], { keys, accounts, print, startJoiner }: SessionParts) {
     this.startJoiner = startJoiner
-    this.members = new Map(ids.map((id) => [id, new ChainMember(id, this)]))
+    this.members = new Map()
+    const sideIndexOf = (id: NodeId): number => this.sides.findIndex((side) => side.includes(id))
+    this.reporter = new ChainReporter({ members: this.members, sideIndexOf, print })
+    for (const id of ids) this.members.set(id, new ChainMember(id, this.reporter))
     this.keys = keys
     this.accounts = accounts
     this.print = print
@@ -81,77 +74,6 @@ export class ChainSession implements MemberEvents {
   private member(id: NodeId): ChainMember {
     return present(this.members.get(id), `${id} is a member`)
   }
-
-  // Events
-
-  restored(blocks: readonly BlockId[]): void {
-    // These blocks are from an earlier session, so they are not printed, not even when a joiner fetches them.
-    for (const id of blocks) this.printedBlocks.add(id)
-  }
-
-  /** A node reports a block. A new one is printed as in `#7 a: 3f2c`: its height, its producer, and its payments. */
-  found(member: NodeId, height: number, { id, parent, producer, payments }: ChainBlock): void {
-    if (this.printedBlocks.has(id)) return
-    this.printedBlocks.add(id)
-
-    // Each side of a partition prints its blocks in its own column.
-    const column = this.sides.findIndex((side) => side.includes(member))
-    const names = payments.map((payment) => paymentName(payment))
-    const contents = names.length === 0 ? '' : `: ${names.join(', ')}`
-    const text = `#${height} ${producer ?? ''}${contents}`
-    const separator = '| '
-    this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - separator.length)}${separator}${text}`)
-
-    // In delegated proof of stake, a block may change the producers. Other chains have no schedule.
-    const before = this.members.get(member)?.schedule(parent)?.current.join(', ')
-    const after = this.members.get(member)?.schedule(id)?.current.join(', ')
-    if (before !== undefined && after !== before) this.print(`the producers after block ${height} are ${after}`)
-  }
-
-  /** A node has switched to another branch. The first such event starts the timer for a batch. */
-  reorganized(change: Reorganization): void {
-    if (this.reorganizations.length === 0) setTimeout(() => this.reportReorganizations(), reorganizationBatchMs)
-    this.reorganizations.push(change)
-  }
-
-  private reportReorganizations(): void {
-    // Nodes that made the same change share a line.
-    const byText = new Map<string, NodeId[]>()
-    for (const { member, undone, redone } of this.reorganizations.splice(0)) {
-      const text = `undo ${listed(undone)}; redo ${listed(redone)}`
-      const ids = byText.get(text) ?? []
-      if (!ids.includes(member)) byText.set(text, [...ids, member])
-    }
-
-    for (const [text, ids] of byText)
-      this.print(`${ids.toSorted().join(', ')} ${ids.length === 1 ? 'reorganizes' : 'reorganize'}: ${text}`)
-
-    this.reportDroppedPayments()
-  }
-
-  /**
-   * A reorganization can undo a payment for good, for example if the winning branch spends the same money. This reports
-   * the payments that no node has any more, and names the rival payment if there is one.
-   */
-  private reportDroppedPayments(): void {
-    for (const payment of this.payments) {
-      const members = [...this.members.values()].filter(({ hasStarted }) => hasStarted)
-      if (members.some((member) => member.has(payment))) continue
-
-      this.payments.delete(payment)
-
-      // An account numbers its payments. A rival is another payment with the same sender and number.
-      const rivals = members.map((member) => member.paymentOf(payment))
-      const rival = rivals.find((candidate) => candidate !== undefined)
-      const reason =
-        rival === undefined
-          ? `${payment.from} can no longer make it`
-          : `payment ${payment.sequence} of ${payment.from} is ${paymentName(rival)}`
-      this.print(`${paymentName(payment)} is dropped: ${reason}`)
-    }
-  }
-
-  // Commands
 
   /** Stops the command that is running. */
   end(): void {
@@ -220,7 +142,7 @@ export class ChainSession implements MemberEvents {
     if (!member.pay(payment))
       throw new UsageError(`the payment was rejected: ${from} has ${chain.pool.account(from).balance} at node ${at}`)
 
-    this.payments.add(payment)
+    this.reporter.track(payment)
 
     const connected = this.connectedTo(at)
     const hasSpread = (): boolean => connected.every((peer) => peer.has(payment))
@@ -239,7 +161,7 @@ export class ChainSession implements MemberEvents {
     const joinedSide = this.sideOf(present(founders[0], 'a chain has founders'))
     const heightToReach = Math.min(...joinedSide.map((peer) => this.member(peer).height))
 
-    const joiner = new ChainMember(id, this)
+    const joiner = new ChainMember(id, this.reporter)
     this.members.set(id, joiner)
     this.sides = this.sides.map((side) => (side === joinedSide ? [...side, id] : side))
 
@@ -321,16 +243,4 @@ export class ChainSession implements MemberEvents {
 function scheduleText({ current, next }: Schedule): string {
   const elected = next === undefined ? '' : ` (elected next: ${next.join(', ')})`
   return `producers ${current.join(', ')}${elected}`
-}
-
-/** A short name for a payment: the first digits of its digest. */
-function paymentName(payment: Payment): string {
-  return paymentId(payment).slice(0, 4)
-}
-
-const listedMax = 8
-
-/** Lists heights, or only their range if there are many. */
-function listed(heights: readonly number[]): string {
-  return heights.length > listedMax ? `${heights[0]} to ${heights.at(-1)}` : heights.join(', ')
 }

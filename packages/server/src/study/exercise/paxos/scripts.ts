@@ -1,13 +1,29 @@
-import type { NodeId } from 'synod/internal/core'
 import type { Scripted } from '../exercise.ts'
-import { among, type Filter, type Script } from '../script.ts'
+import { among } from '../script.ts'
 import type { Message, State } from './contract.ts'
+import {
+  completePhaseOne,
+  getChosen,
+  hasDecided,
+  highestBallotSent,
+  propose,
+  retryHint,
+  runUntilDecided,
+  type PaxosScript,
+} from './moves.ts'
 
 // The scripts of the Paxos exercise. Each script leads a student's nodes, named a to e, into a situation that invites
 // one particular mistake. A script itself asserts only that the nodes make progress. The mistake is caught by the rules
-// in rules.ts, which are checked after every step of every node.
+// of its stage, which are checked after every step of every node.
 //
-// Nothing happens in the cluster unless the script asks for it:
+// Nothing happens in the cluster unless the script asks for it. In these moves, the first node can reach only the other
+// nodes that are named:
+// - `propose(script, 'a', 'red')` gives node a a value. Its prepare messages stay in flight.
+// - `completePhaseOne(script, 'a', 'b')` runs until a has its promises. Its accept messages stay in flight.
+// - `getChosen(script, 'a', 'red', 'b')` gets "red" accepted by a and b. Node b does not learn that it is chosen.
+// - `runUntilDecided(script, 'a', 'b')` runs until a has decided.
+//
+// The script can also be driven directly:
 // - `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
 //   returns true. If that never happens, the script fails, and the student sees `otherwise` and `hint`.
 // - `script.deliver` delivers the messages that match a filter, and loses the others. No time passes. The filter
@@ -16,75 +32,7 @@ import type { Message, State } from './contract.ts'
 //   messages, late or as duplicates.
 // - `script.note` tells the student what happens next.
 
-type PaxosScript = Script<State, Message>
 type Scripts = readonly Scripted<State, Message>[]
-
-const retryHint = 'Until it has decided, a proposer retries on a timer with a higher ballot (§2.4).'
-
-/** Selects all messages between these nodes, except those of phase 2. */
-function phaseOneAmong(...ids: NodeId[]): Filter<Message> {
-  return (envelope) =>
-    among(...ids)(envelope) && envelope.message.type !== 'accept' && envelope.message.type !== 'accepted'
-}
-
-/** Returns the highest ballot that the nodes `ids` have sent in a message of this type, or 0 if they have sent none. */
-function highestBallotSent(script: PaxosScript, type: 'prepare' | 'accept', ids = script.nodes): number {
-  const sent = ids.flatMap((id) => script.sent(id, type))
-  return Math.max(0, ...sent.map(({ message }) => message.ballot))
-}
-
-function hasDecided(script: PaxosScript, id: NodeId): boolean {
-  return script.decided(id).length > 0
-}
-
-/** Gives a node a value. Its prepare messages stay in flight. */
-function propose(script: PaxosScript, id: NodeId, value: string): void {
-  const preparesBefore = script.sent(id, 'prepare').length
-  script.propose(id, value)
-  script.run({
-    clocks: [id],
-    until: () => script.sent(id, 'prepare').length > preparesBefore || hasDecided(script, id),
-    otherwise: `${id} did not send prepare.`,
-    hint: 'In propose, choose a ballot, and send prepare to all nodes (§2.2, phase 1a).',
-  })
-}
-
-/** Runs until a proposer has completed phase 1 with the highest ballot so far. Its accept messages stay in flight. */
-function completePhaseOne(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
-  const earlierBallot = highestBallotSent(script, 'accept')
-  script.run({
-    clocks: [id],
-    network: phaseOneAmong(id, ...acceptors),
-    until: () => highestBallotSent(script, 'accept', [id]) > earlierBallot || hasDecided(script, id),
-    otherwise: `${id} did not get to phase 2, although it could reach ${acceptors.join(' and ')}.`,
-    hint: `An acceptor answers prepare with promise. With promises from a majority, which may include its own, the proposer sends accept (§2.2). ${retryHint}`,
-  })
-}
-
-/** Runs until a proposer that can reach only these acceptors has decided. */
-function runUntilDecided(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
-  script.run({
-    clocks: [id],
-    network: among(id, ...acceptors),
-    until: () => hasDecided(script, id),
-    otherwise: `${id} did not decide, although it could reach ${acceptors.join(' and ')}.`,
-    hint: `An acceptor answers accept with accepted. A node calls env.decide when a majority has accepted one ballot (§2.3). ${retryHint}`,
-  })
-}
-
-/**
- * Gets a value chosen by a majority of two: the proposer `id` and one other acceptor. That acceptor must not learn that
- * the value is chosen, because it could then simply pass on the decision to the next proposer. So in phase 2, it
- * receives nothing but the accept message.
- */
-function getChosen(script: PaxosScript, id: NodeId, value: string, acceptor: NodeId): void {
-  propose(script, id, value)
-  completePhaseOne(script, id, acceptor)
-  script.deliver((envelope) => {
-    const isToProposer = envelope.to === id
-    return among(id, acceptor)(envelope) && (isToProposer || envelope.message.type === 'accept')
-  })
-}
 
 /** Leaves a with "red" from an older ballot, while b and c have chosen "blue". */
 function overtakeRedWithBlue(script: PaxosScript): void {

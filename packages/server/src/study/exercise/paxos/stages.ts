@@ -1,7 +1,9 @@
 import { consensusInvariants, pick } from 'synod/internal/simulator'
 import type { Exercise } from '../exercise.ts'
 import { messageShape, stateShape, stateText, type Message, type State } from './contract.ts'
-import { competitionRules, persistenceRules, phaseRules } from './rules.ts'
+import { competitionRules } from './competition-rules.ts'
+import { persistenceRules } from './persistence-rules.ts'
+import { phaseRules } from './phase-rules.ts'
 import { competitionScripts, persistenceScripts, phaseScripts } from './scripts.ts'
 
 /**

@@ -1,17 +1,17 @@
-import type { NodeId } from 'synod/internal/core'
 import type { Scripted } from '../exercise.ts'
 import { among } from '../script.ts'
 import { commonLength, type Message, type State } from './contract.ts'
-import { campaign, commit, depose, elect, replicate, replicationHint, votesAmong, type RaftScript } from './moves.ts'
+import { campaign, commit, depose, elect, replicate, replicateUpTo, votesAmong, type RaftScript } from './moves.ts'
 
-// The scripts for stages 2 to 4 of the Raft exercise. Each script leads a student's nodes, named a to e, into a
+// The scripts for stages 2 and 3 of the Raft exercise. Each script leads a student's nodes, named a to e, into a
 // situation that invites one particular mistake. A script itself asserts only that the nodes make progress. The mistake
-// is caught by the rules in log-rules.ts, which are checked after every step of every node.
+// is caught by the rules of its stage, which are checked after every step of every node.
 //
 // Nothing happens in the cluster unless the script asks for it. In the following moves, the first node can reach only
 // the other nodes that are named. So a node is "cut off" simply by leaving it out.
 // - `elect(script, 'a', 'b')` runs until node a has won an election.
 // - `replicate(script, 'a', 'b')` runs until the leader a knows that node b has its whole log.
+// - `replicateUpTo(script, 2, 'a', 'b')` does the same for only the first two entries.
 // - `commit(script, 'x', 'a', 'b')` proposes the command "x" at the leader a, and runs until both have applied it.
 // - `depose(script, 'a', 'b')` runs until the old leader a has learned of a later term.
 //
@@ -33,26 +33,6 @@ function makeLogsDiverge(script: RaftScript): void {
   script.note('b is elected, and commits "y" with c.')
   elect(script, 'b', 'c')
   commit(script, 'y', 'b', 'c')
-}
-
-/**
- * Replicates the leader's log only up to `index`. The network removes all later entries from each request (`alter`), so
- * the follower sees what a leader would send that limits the size of its requests.
- */
-function replicateUpTo(script: RaftScript, index: number, leader: NodeId, follower: NodeId): void {
-  script.run({
-    clocks: [leader],
-    network: among(leader, follower),
-    alter: (message) => {
-      if (message.type !== 'AppendEntries') return message
-
-      const count = Math.max(0, index - message.prevLogIndex)
-      return { ...message, entries: message.entries.slice(0, count) }
-    },
-    until: () => (script.state(leader).matchIndex[follower] ?? 0) >= index,
-    otherwise: `${leader}’s matchIndex for ${follower} did not reach ${index}.`,
-    hint: replicationHint,
-  })
 }
 
 /** Stage 2: log replication. */
@@ -273,61 +253,6 @@ export const persistenceScripts: Scripts = [
       script.restart('a')
       elect(script, 'a', 'c')
       commit(script, 'z', 'a', 'b', 'c')
-    },
-  },
-]
-
-/**
- * Plays parts (a) to (c) of Figure 8 in the Raft paper. In the end, a majority stores "x", an entry from an earlier
- * term of the leader a. But "x" is not committed: node e has a conflicting entry from a later term, and can still be
- * elected.
- */
-function spreadOldEntry(script: RaftScript): void {
-  script.note('a is elected, replicates "x" to b only, and restarts.')
-  elect(script, 'a', 'b', 'c')
-  script.propose('a', 'x')
-  replicate(script, 'a', 'b')
-  const indexOfX = script.state('a').log.length
-  script.restart('a')
-
-  script.note('e is elected by c and d. It appends "y", which reaches nobody, and restarts.')
-  elect(script, 'e', 'c', 'd')
-  script.propose('e', 'y')
-  script.restart('e')
-
-  script.note('a is elected again, and appends "z".')
-  elect(script, 'a', 'b', 'c')
-  script.propose('a', 'z')
-
-  script.note('a’s requests are cut short after "x". So b and c have "x", but no entry of a’s new term.')
-  for (const id of ['b', 'c']) replicateUpTo(script, indexOfX, 'a', id)
-  // A leader may update its commitIndex on a timer, so give it the time to commit "x" by mistake.
-  script.runFor(100, { clocks: ['a'] })
-}
-
-/** Stage 4: a leader commits entries from earlier terms only together with one from its own. */
-export const commitScripts: Scripts = [
-  {
-    name: 'figure-8',
-    title: 'A majority does not commit an old entry',
-    nodes: 5,
-    play(script) {
-      spreadOldEntry(script)
-
-      script.note('a is cut off. c and d elect e, because its last entry has a later term than "x".')
-      elect(script, 'e', 'c', 'd')
-      commit(script, 'w', 'e', 'b', 'c', 'd')
-    },
-  },
-  {
-    name: 'indirect-commit',
-    title: 'A new entry commits the old ones before it',
-    nodes: 5,
-    play(script) {
-      spreadOldEntry(script)
-
-      script.note('a gets the command "w", and replicates its whole log to b and c.')
-      commit(script, 'w', 'a', 'b', 'c')
     },
   },
 ]

@@ -50,7 +50,7 @@ export function depose(script: RaftScript, id: NodeId, peer: NodeId): void {
   })
 }
 
-export const replicationHint =
+const replicationHint =
   'A leader sends each follower the entries from nextIndex on, and keeps resending them. After a success it updates matchIndex and nextIndex, and after a rejection it lowers nextIndex (§5.3).'
 
 /** Runs until the leader knows that the followers have its whole log. */
@@ -71,6 +71,26 @@ export function replicate(script: RaftScript, leader: NodeId, ...followers: Node
       otherwise: `${id} has all entries, but ${leader}’s matchIndex for it did not reach ${log.length}.`,
     })
   }
+}
+
+/**
+ * Replicates the leader's log only up to `index`. The network removes all later entries from each request (`alter`), so
+ * the follower sees what a leader would send that limits the size of its requests.
+ */
+export function replicateUpTo(script: RaftScript, index: number, leader: NodeId, follower: NodeId): void {
+  script.run({
+    clocks: [leader],
+    network: among(leader, follower),
+    alter: (message) => {
+      if (message.type !== 'AppendEntries') return message
+
+      const count = Math.max(0, index - message.prevLogIndex)
+      return { ...message, entries: message.entries.slice(0, count) }
+    },
+    until: () => (script.state(leader).matchIndex[follower] ?? 0) >= index,
+    otherwise: `${leader}’s matchIndex for ${follower} did not reach ${index}.`,
+    hint: replicationHint,
+  })
 }
 
 /** Proposes a command, and runs until the leader and the followers have applied it. */

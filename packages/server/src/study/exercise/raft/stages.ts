@@ -4,8 +4,10 @@ import type { Exercise } from '../exercise.ts'
 import { messageShape, stateShape, stateText, type Message, type State } from './contract.ts'
 import { electionRestriction, electionRules } from './election-rules.ts'
 import { electionScripts } from './election-scripts.ts'
-import { commitOwnTerm, noPlaceholder, persistBeforeSending, replicationRules } from './log-rules.ts'
-import { commitScripts, persistenceScripts, replicationScripts } from './log-scripts.ts'
+import { commitOwnTerm, commitRules } from './commit-rules.ts'
+import { noPlaceholder, persistBeforeSending, replicationRules } from './log-rules.ts'
+import { commitScripts } from './commit-scripts.ts'
+import { persistenceScripts, replicationScripts } from './log-scripts.ts'
 import { progressHint } from './progress-hint.ts'
 import { slowRepair, timerScripts } from './timer-scripts.ts'
 
@@ -55,7 +57,7 @@ export const raft: Exercise<State, Message> = {
     {
       title: 'Replication',
       lessons: ['log-replication', 'a-log-is-repaired', 'the-election-restriction'],
-      rules: [electionRestriction, ...replicationRules],
+      rules: [electionRestriction, ...replicationRules, ...commitRules],
       invariants: [...figure3.filter(({ name }) => name !== 'election safety'), ...consensusInvariants],
       scripts: [...replicationScripts, slowRepair],
       random: {
