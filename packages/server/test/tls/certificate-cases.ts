@@ -1,6 +1,6 @@
 import { bundle, ca, Certificate, type Profile } from '../fixtures/company-pki.ts'
 
-// The cases of company-certificates.system.test.ts: hierarchies of CAs, and whether a leaf from each must be accepted.
+// The cases of the company-certificates tests: hierarchies of CAs, and whether a leaf from each must be accepted.
 
 interface Hierarchy {
   /** The certificates in the verifier's CA file. */

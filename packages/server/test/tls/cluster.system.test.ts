@@ -1,98 +1,19 @@
 import { execFile } from 'node:child_process'
 import type { X509Certificate } from 'node:crypto'
-import { copyFileSync, cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
-import { asArgument, certificateFlags } from '../../src/config/certificate-flags.ts'
-import { freePorts } from '../fixtures/ports.ts'
-import { run, runHere, synod, temporaryFolder } from '../fixtures/processes.ts'
-import type { Running } from '../fixtures/processes.ts'
-import { TestAuthority, writePair } from '../fixtures/certificates.ts'
+import { run, runHere, synod } from '../fixtures/processes.ts'
 import { canUse } from '../../../../scripts/programs.ts'
+import { clientFlags, grownNames, startCluster, type Cluster } from '../fixtures/tls/cluster-processes.ts'
 
 // Goal: the documented commands create, use, grow and renew a TLS cluster, without a restart and without logging a
-// secret. Method: those commands, in their own processes.
+// secret. Method: one test, at the end of the file, takes a cluster of real processes through the phases below.
 // `runHere` runs a `synod` command in this process, `run` runs one in its own, and `synod` starts one in the
 // background.
 
-const names = ['a', 'b', 'c'] as const
-/** The members after d has been added. */
-const grownNames = [...names, 'd']
-type Name = string
-
 /** The value of every put, which must appear in no log. */
 const secret = 'marker-4f1c9e'
-
-interface Cluster {
-  /**
-   * The cluster's folder. In it, `made` has the files that `synod certificates create` has written, `certs/NAME` the
-   * copies that a member uses, and `data/NAME` that member's data.
-   */
-  readonly path: string
-  readonly members: Map<Name, Running>
-  readonly endpoints: string
-  /** The flags of a client with its certificate. */
-  readonly client: readonly string[]
-  /** A member's client port. Its peer port is the next one. */
-  readonly port: (member: Name) => number
-  /** Sends SIGHUP to each member, and waits until it has reloaded its peer certificate. */
-  readonly reload: () => Promise<void>
-}
-
-async function startCluster(): Promise<Cluster> {
-  const folder = temporaryFolder()
-  onTestFinished(() => folder[Symbol.dispose]())
-  const { path } = folder
-  const created = await runHere([
-    'certificates',
-    'create',
-    `--directory=${path}/made`,
-    `--members=${names.map((name) => `${name}=127.0.0.1`).join(',')}`,
-  ])
-  expect(created.code).toBe(0)
-
-  // Each member gets a copy of its own files, as on separate machines.
-  for (const name of names) cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
-
-  const first = await freePorts(8)
-  const port = (member: Name): number => first + 2 * 'abcd'.indexOf(member)
-  const initialCluster = names.map((name) => `${name}=https://127.0.0.1:${port(name) + 1}`).join(',')
-  const members = new Map<Name, Running>()
-  for (const name of names) {
-    const member = synod([
-      'start',
-      `--name=${name}`,
-      `--data-dir=${path}/data/${name}`,
-      `--initial-cluster=${initialCluster}`,
-      `--listen-client-urls=https://127.0.0.1:${port(name)}`,
-      '--log-level=debug',
-      ...certificateFlags(`${path}/certs/${name}`).map(asArgument),
-      '--peer-client-cert-auth',
-    ])
-    onTestFinished(() => member.kill())
-    members.set(name, member)
-  }
-  await Promise.all([...members.values()].map(async (member) => member.said(/serves clients on/)))
-
-  const clientFolder = `${path}/made/clients/client`
-  const client = [
-    `--cacert=${clientFolder}/ca.crt`,
-    `--cert=${clientFolder}/client.crt`,
-    `--key=${clientFolder}/client.key`,
-  ]
-
-  const reload = async (): Promise<void> => {
-    for (const member of members.values()) {
-      const before = [...member.stderr.matchAll(/certificates reloaded \(--peer-cert-file/g)].length
-      member.signal('SIGHUP')
-      // Wait until the log has that line once more than before.
-      await member.said(new RegExp(`(?:certificates reloaded \\(--peer-cert-file[^]*){${before + 1}}`))
-    }
-  }
-
-  const endpoints = names.map((name) => `127.0.0.1:${port(name)}`).join(',')
-  return { path, members, endpoints, client, port, reload }
-}
 
 /** The certificate that a port presents. */
 async function certificateAt(port: number): Promise<X509Certificate> {
@@ -117,8 +38,8 @@ async function etcdctl(args: readonly string[]): Promise<{ readonly failed: bool
 }
 
 /** Writes the secret to a key, by default as the cluster's first client. Returns the exit code. */
-async function put(cluster: Cluster, key: string, clientFlags = cluster.client): Promise<number | null> {
-  return (await runHere(['put', key, secret, `--endpoints=${cluster.endpoints}`, ...clientFlags])).code
+async function put(cluster: Cluster, key: string, client = cluster.client): Promise<number | null> {
+  return (await runHere(['put', key, secret, `--endpoints=${cluster.endpoints}`, ...client])).code
 }
 
 async function expectClientsServed(cluster: Cluster): Promise<void> {
@@ -137,9 +58,11 @@ async function expectClientsServed(cluster: Cluster): Promise<void> {
       failed: false,
       output: `first\n${secret}\n`,
     })
-    const short = ['--command-timeout=1s', '--dial-timeout=1s']
-    // With only --cacert, and no client certificate, it is refused.
-    expect(await etcdctl([endpoint, ...client.slice(0, 1), ...short, 'get', 'first'])).toMatchObject({ failed: true })
+
+    // Without a client certificate, it is refused.
+    const onlyCa = client.filter((flag) => flag.startsWith('--cacert'))
+    const shortTimeouts = ['--command-timeout=1s', '--dial-timeout=1s']
+    expect(await etcdctl([endpoint, ...onlyCa, ...shortTimeouts, 'get', 'first'])).toMatchObject({ failed: true })
   }
 }
 
@@ -181,19 +104,18 @@ async function renewCertificates(cluster: Cluster): Promise<void> {
 
 /** Replaces the CA in three steps, after each of which the cluster must still accept a write. */
 async function rotateCa(cluster: Cluster): Promise<void> {
-  const { path, client, reload } = cluster
+  const { path, reload } = cluster
 
   // The folder `next` gets a new CA, with certificates for all members and for a client.
   const list = grownNames.map((name) => `${name}=127.0.0.1`).join(',')
   await runHere(['certificates', 'create', `--directory=${path}/next`, `--members=${list}`])
-  const next = `${path}/next/clients/client`
-  const nextClient = [`--cacert=${next}/ca.crt`, `--cert=${next}/client.crt`, `--key=${next}/client.key`]
+  const nextClient = clientFlags(`${path}/next`)
 
   // 1. The members trust both CAs.
   const both = readFileSync(`${path}/made/ca.crt`, 'utf8') + readFileSync(`${path}/next/ca.crt`, 'utf8')
   for (const name of grownNames) writeFileSync(`${path}/certs/${name}/ca.crt`, both)
   await reload()
-  expect(await put(cluster, 'both are believed')).toBe(0)
+  expect(await put(cluster, 'both CAs are trusted')).toBe(0)
 
   // 2. They present certificates of the new CA.
   for (const name of grownNames) {
@@ -201,16 +123,16 @@ async function rotateCa(cluster: Cluster): Promise<void> {
       copyFileSync(`${path}/next/members/${name}/${file}`, `${path}/certs/${name}/${file}`)
   }
   await reload()
-  expect(await put(cluster, 'certificates of the next one', nextClient)).toBe(0)
+  expect(await put(cluster, 'new certificates', nextClient)).toBe(0)
 
   // 3. They trust only the new CA.
   for (const name of grownNames) copyFileSync(`${path}/next/ca.crt`, `${path}/certs/${name}/ca.crt`)
   await reload()
-  expect(await put(cluster, 'the next one alone', nextClient)).toBe(0)
+  expect(await put(cluster, 'only the new CA is trusted', nextClient)).toBe(0)
 
   // A client that trusts the new CA, but still has its old --cert and --key, is refused.
-  const withOldCertificate = [`--cacert=${next}/ca.crt`, ...client.slice(1)]
-  expect(await put(cluster, 'by a certificate of the old one', withOldCertificate)).not.toBe(0)
+  const withOldCertificate = clientFlags(`${path}/next`, `${path}/made`)
+  expect(await put(cluster, 'old client certificate', withOldCertificate)).not.toBe(0)
 }
 
 test('three members over TLS: writes, a new member, renewal and CA rotation, with no secret in a log', async () => {
@@ -237,67 +159,4 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
     // Level 20 is debug.
     expect(member.stderr).toContain('"level":20')
   }
-})
-
-test('a start with a certificate that cannot be used fails at once, names the flag, and formats nothing', async () => {
-  using folder = temporaryFolder()
-  const authority = new TestAuthority()
-  const expired = writePair(folder.path, 'expired', authority.issue({ from: -3, to: -1 }))
-  writeFileSync(`${folder.path}/ca.crt`, authority.pem)
-  const flags = [
-    'start',
-    `--data-dir=${folder.path}/data`,
-    '--listen-client-urls=https://127.0.0.1:0',
-    '--initial-cluster=default=http://127.0.0.1:1',
-  ]
-
-  const { code, stderr } = await run([...flags, `--cert-file=${expired.cert}`, `--key-file=${expired.key}`])
-
-  expect(stderr).toMatch(/^synod: --cert-file .*expired.crt expired on .*: renew it/m)
-  expect(code).toBe(1)
-  expect(existsSync(`${folder.path}/data`)).toBe(false)
-})
-
-test('the client commands say what is wrong with their files and their URLs', async () => {
-  using folder = temporaryFolder()
-  const authority = new TestAuthority()
-  const pair = writePair(folder.path, 'a', authority.issue())
-  const other = writePair(folder.path, 'b', authority.issue())
-  writeFileSync(`${folder.path}/ca.crt`, authority.pem)
-  const failure = async (...args: string[]): Promise<string> => (await runHere(['get', 'a', ...args])).stderr
-
-  expect(await failure(`--cert=${pair.cert}`)).toContain('--cert is given without --key')
-  expect(await failure(`--cacert=${folder.path}/none`)).toMatch(/--cacert .*none cannot be read: ENOENT/)
-  expect(await failure(`--cert=${pair.cert}`, `--key=${other.key}`)).toMatch(
-    /--cert .* with --key .* cannot be used: .*mismatch/,
-  )
-  expect(await failure(`--cacert=${folder.path}/ca.crt`, '--endpoints=http://127.0.0.1:1')).toContain('is plaintext')
-  expect(await failure(`--cacert=${folder.path}/ca.crt`, '--endpoints=127.0.0.1:1')).toContain(
-    'https://127.0.0.1:1: connect ECONNREFUSED',
-  )
-
-  const env = { SYNOD_CACERT: `${folder.path}/none` }
-  expect((await run(['get', 'a'], { env })).stderr).toMatch(/--cacert .*none cannot be read/)
-})
-
-test('cluster dev --tls creates its certificates, and the commands that it prints work', async () => {
-  using folder = temporaryFolder()
-  const port = await freePorts(2)
-  const layoutFlags = ['--nodes=1', `--base-port=${port}`, `--data-dir=${folder.path}/dev`]
-  const cluster = synod(['cluster', 'dev', '--tls', ...layoutFlags])
-  onTestFinished(() => cluster.kill())
-  await cluster.said(/Ctrl-C stops the cluster/)
-
-  const exported = [...cluster.stdout.matchAll(/export (SYNOD_\w+)=(.*)/g)].map(([, name = '', value = '']) => [
-    name,
-    value,
-  ])
-  const [, putCommand = ''] = /npx synod (put .*)/.exec(cluster.stdout) ?? []
-  const env = Object.fromEntries(exported) as Record<string, string>
-
-  expect(await run(putCommand.split(' '), { env })).toMatchObject({ code: 0, stdout: 'OK\n' })
-
-  cluster.signal('SIGTERM')
-  await cluster.ended()
-  expect((await runHere(['cluster', 'dev', ...layoutFlags])).stderr).toContain('--tls: start it with these')
 })

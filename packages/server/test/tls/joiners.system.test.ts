@@ -32,7 +32,7 @@ test('only a node with a certificate for its name joins', async () => {
   const warnings = new Map<string, string>()
   const ignore = (): void => undefined
 
-  /** Starts a node that mines nothing, because only its connections matter. All nodes but a ask to join. */
+  /** Starts a node that mines nothing, because only its connections matter. Every node except `a` asks to join. */
   async function start(node: string, tls?: MemberTls): Promise<RunningParticipant<ProofOfWork>> {
     const address = `127.0.0.1:${firstPort + running.length}`
     const warn = (text: string): void => void warnings.set(node, `${warnings.get(node) ?? ''}\n${text}`)
@@ -58,10 +58,9 @@ test('only a node with a certificate for its name joins', async () => {
   try {
     const member = await start('a', trusted('a'))
     await start('e', trusted('e'))
-    // These three have the wrong name, the wrong CA, and no certificate.
-    await start('f', trusted('spare'))
-    await start('g', { ...foreign('g'), ca: trusted('a').ca })
-    await start('h')
+    await start('f', trusted('spare')) // A certificate for another name.
+    await start('g', { ...foreign('g'), ca: trusted('a').ca }) // A certificate from another CA.
+    await start('h') // No certificate.
 
     await expect.poll(() => warnings.get('f'), longTimeout).toContain('issued to member spare, but it claims to be f')
     await expect.poll(() => warnings.has('g') && warnings.has('h'), longTimeout).toBe(true)

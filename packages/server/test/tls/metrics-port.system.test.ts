@@ -20,6 +20,7 @@ const stranger = new TestAuthority('another').issue({ name: 'prometheus', purpos
 const folder = temporaryFolder()
 let member: RunningServer
 let clientPort: number
+/** The member uses three consecutive ports: for clients, peers and metrics. */
 const metricsPort = (): number => clientPort + 2
 
 interface Reply {
@@ -79,15 +80,18 @@ test('with a client certificate, the metrics port serves the member’s status b
   expect(metrics.status).toBe(200)
   expect(metrics.text).toContain('synod_http_connections{port="metrics"} 1')
   for (const flag of ['cert-file', 'trusted-ca-file']) {
-    const expiry = readMetrics(metrics.text).value('synod_certificate_expiry_timestamp_seconds', { flag })
-    expect(expiry * 1000).toBeGreaterThan(Date.now())
-    // The metric is in seconds: a value in milliseconds would be far in the future.
-    expect(expiry * 1000).toBeLessThan(Date.UTC(3000))
+    const expirySeconds = readMetrics(metrics.text).value('synod_certificate_expiry_timestamp_seconds', { flag })
+    expect(expirySeconds * 1000).toBeGreaterThan(Date.now())
+    // If the metric were in milliseconds, the date would lie beyond the year 3000.
+    expect(expirySeconds * 1000).toBeLessThan(Date.UTC(3000))
   }
 
   expect(await get(metricsPort(), '/livez', clientPem)).toMatchObject({ status: 200, text: 'ok\n' })
   expect(await get(metricsPort(), '/v3/kv/range', clientPem)).toMatchObject({ status: 404 })
-  expect(metrics.serial).toBe((await get(clientPort, '/livez', clientPem)).serial)
+
+  // Both ports present the same certificate.
+  const fromClientPort = await get(clientPort, '/livez', clientPem)
+  expect(metrics.serial).toBe(fromClientPort.serial)
 })
 
 test('clients without a certificate, with the wrong CA or name, or with old TLS are refused and counted', async () => {

@@ -28,7 +28,7 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
 
   let count = 0
   /** Writes through the member with this number. Retries until the response has a header, which an error lacks. */
-  const put = async (memberNumber: number): Promise<void> => {
+  const putThrough = async (memberNumber: number): Promise<void> => {
     const request = { key: Buffer.from('a').toString('base64'), value: Buffer.from(`${++count}`).toString('base64') }
     await cluster.until(async () => 'header' in (await cluster.ask(memberNumber, 'KV/Put', request)))
   }
@@ -39,7 +39,7 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
   await Promise.all(
     cluster.members.map(async (member) => member.start({ initialCluster: plainCluster, ...certificates(member.name) })),
   )
-  await put(1)
+  await putThrough(1)
 
   // Step 2: the first member's peer URL changes to https.
   const first = cluster.member(1)
@@ -50,12 +50,13 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
   first.peerUrl = url
   const movedCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
   await first.start({ initialCluster: movedCluster, initialClusterState: 'existing', ...certificates(first.name) })
-  await put(1)
+  await putThrough(1)
 
   // Without the third member, the other two must form the quorum.
   await cluster.member(3).stop()
-  await put(2)
+  await putThrough(2)
 
+  // Exactly one member has an https peer URL.
   const { members } = await cluster.ask(1, 'Cluster/MemberList', { linearizable: true })
   expect(JSON.stringify(members).match(/"peerURLs":\["https:/g)).toHaveLength(1)
 })

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: `replicate` members connect over TLS with certificates from `synod certificates create`, and one that presents
 // another member's certificate causes a warning. Method: a cluster of three, whose third member is the impostor.
-// `peers.system.test.ts` checks that such a peer is refused.
+// `peer-refusals.system.test.ts` checks that such a peer is refused.
 
 const authority = new TestAuthority()
 
@@ -48,28 +48,31 @@ test('members connect over TLS, and warn of one that presents the certificate of
   }
 })
 
-// Member a starts with a certificate for these member names and this many days left, and must log these lines.
+// Member a starts with a certificate for the members in `names`, and must log the `expected` lines about it.
 test.each([
-  [[], 90, [/names no member.*members\/a\/peer.crt/]],
-  [['b'], -1, [/names member b/, /expired at/]],
-  [['a'], 5, [/expires at/]],
-  [['a'], 90, []],
-])('a member checks its own certificate, for %j with %i days left', async (names, to, expected) => {
-  using folder = temporaryFolder()
-  const { certificate: cert, key } = authority.issue({ members: names, from: -2, to })
-  const lines: string[] = []
-  const record = (text: string): number => lines.push(text)
+  { names: [], daysLeft: 90, expected: [/names no member.*members\/a\/peer.crt/] },
+  { names: ['b'], daysLeft: -1, expected: [/names member b/, /expired at/] },
+  { names: ['a'], daysLeft: 5, expected: [/expires at/] },
+  { names: ['a'], daysLeft: 90, expected: [] },
+])(
+  'a member checks its own certificate, for $names with $daysLeft days left',
+  async ({ names, daysLeft, expected }) => {
+    using folder = temporaryFolder()
+    const { certificate: cert, key } = authority.issue({ members: names, from: -2, to: daysLeft })
+    const lines: string[] = []
+    const record = (text: string): number => lines.push(text)
 
-  await using member = await replicate({
-    node: 'a',
-    data: folder.path,
-    members: { a: `127.0.0.1:${await freePorts(1)}` },
-    machine: { initial: () => 0, apply: () => 0 },
-    tls: { cert, key, ca: authority.pem },
-    log: { debug: record, info: record, warn: record, error: record },
-  })
+    await using member = await replicate({
+      node: 'a',
+      data: folder.path,
+      members: { a: `127.0.0.1:${await freePorts(1)}` },
+      machine: { initial: () => 0, apply: () => 0 },
+      tls: { cert, key, ca: authority.pem },
+      log: { debug: record, info: record, warn: record, error: record },
+    })
 
-  expect(lines.filter((line) => line.startsWith('tls.'))).toEqual(expected.map((text) => expect.stringMatching(text)))
-  const expiry = Date.parse(new X509Certificate(cert).validTo) / 1000
-  expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${expiry}\n`)
-})
+    expect(lines.filter((line) => line.startsWith('tls.'))).toEqual(expected.map((text) => expect.stringMatching(text)))
+    const expiry = Date.parse(new X509Certificate(cert).validTo) / 1000
+    expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${expiry}\n`)
+  },
+)

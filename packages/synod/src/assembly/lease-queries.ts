@@ -60,8 +60,9 @@ class LeaseQueries implements RequestTracker {
   send(query: QueryMessage['query'], responded: Pending['responded']): boolean {
     const { status, faultModel, options, state, ports } = this.core
     const { leader, term } = status
-    if (faultModel.isByzantine || state.phase !== 'running' || leader === undefined || leader === options.self)
-      return false
+    if (faultModel.isByzantine || state.phase !== 'running') return false
+    const followsLeader = leader !== undefined && leader !== options.self
+    if (!followsLeader) return false
 
     // Without a read, this member and the leader must be a quorum. A member that is repairing a damaged journal cannot
     // count toward one, because it may have forgotten a vote in a later term.
@@ -97,8 +98,13 @@ class LeaseQueries implements RequestTracker {
     }
 
     const seconds = this.responder?.(message.query)
-    const respondsLater = seconds === undefined && this.recorder?.(message.query, respond) === true
-    if (!respondsLater) respond(seconds)
+    if (seconds !== undefined) {
+      respond(seconds)
+      return
+    }
+
+    const respondsLater = this.recorder?.(message.query, respond) === true
+    if (!respondsLater) respond(undefined)
   }
 
   private mayRespond(from: NodeId, { term, query }: QueryMessage): boolean {

@@ -40,6 +40,7 @@ export function pbftEngineWith(
         instance: cluster,
         // A view change is PBFT's election.
         viewChangeTimeout: timing.electionTimeoutMin,
+        // The timeout doubles up to this limit. The ratio is that of PBFT's default options.
         viewChangeTimeoutMax: 30 * timing.electionTimeoutMin,
         statusInterval: timing.heartbeatInterval,
         fastFailover,

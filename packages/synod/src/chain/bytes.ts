@@ -35,6 +35,7 @@ function hexOf(value: number): string {
   return hexByByte[value & 0xff] ?? ''
 }
 
+/** The inverse of `digestBytes`. */
 export function digestOfBytes(bytes: readonly number[]): Digest {
   let digest = ''
   for (const byte of bytes) digest += hexByByte[byte] ?? ''

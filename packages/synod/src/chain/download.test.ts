@@ -43,7 +43,7 @@ test('a download resumes after a lost message, also with another peer', () => {
 
   network.announce('b', 'a')
   // Deliver the announcement and five requests with their responses, and lose the sixth request.
-  network.deliver(11)
+  network.deliver(1 + 2 * 5)
   network.queue.length = 0
   network.announce('c', 'a')
   network.deliver()
@@ -102,6 +102,7 @@ test('a block that never connects is not requested in a loop', () => {
   const network = new LongestChainNetwork(['a', 'b'], limits)
   const blocks = branch('foreign', 1, 'another genesis')
 
+  // b sends the block three times. Only the first copy makes a ask for the missing parent.
   for (let response = 0; response < 3; response++) {
     network.queue.push({ from: 'b', to: 'a', message: { type: 'blocks', blocks, wanted: 'foreign1' } })
     network.deliver()

@@ -12,7 +12,10 @@ const verifier: Pick<Signs, 'verify'> = {
   verify: (signer, statement, signature) => signatureOf(signer, statement).join() === signature.join(),
 }
 
+/** Signs the blocks of a protocol that adds no fields of its own. */
 const blocks = signedBlocks<object>({ write: () => undefined, read: () => ({}), leastBytes: 0 })
+
+// Block IDs have 32 bytes. A chain is named by the ID of its genesis block.
 const chain = '0a'.repeat(32)
 const otherChain = '0b'.repeat(32)
 const firstParent = '0c'.repeat(32)

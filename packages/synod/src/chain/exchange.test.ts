@@ -44,21 +44,26 @@ function range(from: number, to: number): string[] {
   return Array.from({ length: to - from + 1 }, (_, i) => `${from + i}`)
 }
 
-test('a response starts after the newest common block', () => {
+test('a response starts after the newest common block, and has at most 100 blocks', () => {
   const { ask } = responder()
 
-  // A response has at most 100 blocks.
   expect(ask('2000', ['0'])).toEqual(range(1, 100))
   expect(ask('2000', ['950', '949', '0'])).toEqual(range(951, 1050))
   expect(ask('1999', ['1996', '0'])).toEqual(['1997', '1998', '1999'])
+})
 
-  // The wanted block or the known ones are on the side branch.
+test('the wanted block or the known ones may be on a side branch', () => {
+  const { ask } = responder()
+
   expect(ask('b3', ['1988', '0'])).toEqual(['1989', '1990', 'b1', 'b2', 'b3'])
   expect(ask('b3', ['2000', '1988', '0'])).toEqual(['b1', 'b2', 'b3'])
   expect(ask('b3', ['b2', '1990', '0'])).toEqual(['b3'])
   expect(ask('2000', ['b3', 'b2', '1990', '0'])).toEqual(range(1991, 2000))
+})
 
-  // There is nothing to send.
+test('nothing is sent if the requester has the wanted block, or the responder lacks it', () => {
+  const { ask } = responder()
+
   expect(ask('1990', ['1990', '0'])).toEqual([])
   expect(ask('unknown', ['0'])).toEqual([])
 })

@@ -17,6 +17,7 @@ function blockAt(slot: number, change: Partial<SignedBlock> = {}): SignedBlock {
   return { id: `${slot}`, parent: `${slot - 1}`, producer: 'p', slot, payments: [], signature, ...change }
 }
 
+/** A node whose chain has the blocks of slots 1 to 1,000. The account p starts with 1,000 coins. */
 function nodeWithLongChain(): Node {
   const state: SignedChainState<SignedBlock, object> = {
     ...initialChain(blockAt(0), {}, { p: 1000 }),
@@ -33,9 +34,10 @@ function nodeWithLongChain(): Node {
   return node
 }
 
-/**
- * Counts how often the action reads an entry of the tree. A search would read about 1,000, so 20 is a generous limit.
- */
+/** A generous limit for constant work. A search would read about 1,000 entries of the tree. */
+const fewReads = 20
+
+/** Counts how often the action reads an entry of the tree. */
 function readsDuring({ state }: Node, action: () => void): number {
   let reads = 0
   state.tree.entries = new Proxy(state.tree.entries, {
@@ -54,7 +56,7 @@ test('an equivocation is found without a search', () => {
   const reads = readsDuring(node, () => placeBlock(node, blockAt(500, { id: 'second' })))
 
   expect(node.state.equivocations['p']?.blocks.map(({ id }) => id)).toEqual(['500', 'second'])
-  expect(reads).toBeLessThan(20)
+  expect(reads).toBeLessThan(fewReads)
 })
 
 test('rejecting a block does not visit older blocks', () => {
@@ -66,7 +68,7 @@ test('rejecting a block does not visit older blocks', () => {
   const reads = readsDuring(node, () => node.chain.moveTo(`${length + 1}`))
 
   expect(node.state.tree.invalid).toEqual({ [length + 1]: true })
-  expect(reads).toBeLessThan(20)
+  expect(reads).toBeLessThan(fewReads)
 })
 
 test('blocks that were decided before a restart do not stay open', () => {
@@ -77,7 +79,9 @@ test('blocks that were decided before a restart do not stay open', () => {
   finalize(node, `${length - 1}`)
 
   expect(node.state.open).toEqual([`${length}`])
-  expect(readsDuring(node, () => finalize(node, `${length - 1}`))).toBeLessThan(20)
+
+  const readsOfNextCall = readsDuring(node, () => finalize(node, `${length - 1}`))
+  expect(readsOfNextCall).toBeLessThan(fewReads)
 })
 
 test('pending payments are not checked again after a block that has no payment by their payer', () => {
@@ -85,6 +89,7 @@ test('pending payments are not checked again after a block that has no payment b
   const { pool, ledger } = node.chain
   const order = { chain: '0', from: 'p', to: 'shop', amount: 1, expiry: 2 * length, signature: new Uint8Array() }
   for (let sequence = 1; sequence <= 100; sequence++) pool.take({ ...order, sequence })
+  // The pool checks a payment by calling `transfer`.
   const transfer = vi.spyOn(ledger, 'transfer')
 
   placeBlock(node, blockAt(length + 1))
@@ -100,6 +105,7 @@ test('a pending payment is dropped with the block at its expiry', () => {
   node.chain.pool.take({ ...order, signature: new Uint8Array() })
 
   placeBlock(node, blockAt(length + 1))
+  const moved = node.chain.moveTo(`${length + 1}`)
 
-  expect(node.chain.moveTo(`${length + 1}`)?.refused).toMatchObject([order])
+  expect(moved?.refused).toMatchObject([order])
 })

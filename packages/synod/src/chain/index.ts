@@ -14,19 +14,14 @@ export { blockForms, chainCodec, exchangeForms, readId, writeId } from './chain-
 export type { BlockCodec } from './chain-codec.ts'
 export { isEquivocation, leastEquivocationBytes, readEquivocation, writeEquivocation } from './equivocation.ts'
 export type { Caught, Equivocation } from './equivocation.ts'
-export { onBlocks, onExchange, onPayment, resendPayments, tellOthers } from './exchange.ts'
+export { onBlocks, onExchange, onPayment, tellOthers } from './exchange.ts'
+export { resendPayments } from './resend-payments.ts'
 export type { Exchanges } from './exchange.ts'
 export type { Ask, Blocks, ExchangeMessage, Head, Pay, Recorded } from './exchange-messages.ts'
 export { above, finalize, followBest } from './final-chain.ts'
 export type { FinalChainNode, FinalChainState } from './final-chain.ts'
-export {
-  atEachConflict,
-  atEachHead,
-  finalityLasts,
-  honestAreSafe,
-  ledgerFollowsTheChain,
-  oneFinalBlock,
-} from './invariants.ts'
+export { atEachConflict, finalityLasts, honestAreSafe, oneFinalBlock } from './finality-invariants.ts'
+export { atEachHead, ledgerFollowsTheChain } from './invariants.ts'
 export type { WatchedChain } from './invariants.ts'
 export type { ChainBlock, ChainState, Reorganization, ResponseLimits } from './chain.ts'
 export {

@@ -27,11 +27,19 @@ test('pitfall M19: the double-spend probability is exact, unlike the approximati
 })
 
 test('computes the confirmations needed for a double-spend risk below 0.1%', () => {
-  const shares = [0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45]
+  const inAdvance = [
+    { share: 0.1, needed: 6 },
+    { share: 0.15, needed: 9 },
+    { share: 0.2, needed: 13 },
+    { share: 0.25, needed: 20 },
+    { share: 0.3, needed: 32 },
+    { share: 0.35, needed: 58 },
+    { share: 0.4, needed: 133 },
+    { share: 0.45, needed: 539 },
+  ]
+  for (const { share, needed } of inAdvance)
+    expect(confirmationsBelow(0.001, share, 'one-block-in-advance')).toBe(needed)
 
-  const needed = shares.map((share) => confirmationsBelow(0.001, share, 'one-block-in-advance'))
-
-  expect(needed).toEqual([6, 9, 13, 20, 32, 58, 133, 539])
   expect(confirmationsBelow(0.001, 0.3, 'get-ahead')).toBe(29)
   expect(confirmationsBelow(0.001, 0.5, 'get-ahead')).toBe(undefined)
 })

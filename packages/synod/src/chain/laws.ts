@@ -104,6 +104,7 @@ export function tolerableShare(blocksPerDelay: number): number {
   return (b - Math.sqrt(b * b - 4 * blocksPerDelay)) / (2 * blocksPerDelay)
 }
 
+/** For a non-negative integer exponent. `Math.pow` may round differently in each JavaScript engine. */
 function power(base: number, exponent: number): number {
   let result = 1
   for (let i = 0; i < exponent; i++) result *= base

@@ -12,8 +12,8 @@ function ledgerOf(state: LedgerState, maturity = 2): Ledger {
 }
 
 /** A payment. `sequence` numbers the payments of one payer, from 1. */
-function pays(from: string, to: string, amount: number, sequence = 1, more: Partial<PaymentOrder> = {}): PaymentOrder {
-  return { chain: 'x', from, to, amount, sequence, expiry: 100, ...more }
+function pays(from: string, to: string, amount: number, changes: Partial<PaymentOrder> = {}): PaymentOrder {
+  return { chain: 'x', from, to, amount, sequence: 1, expiry: 100, ...changes }
 }
 
 function block(...payments: PaymentOrder[]): LedgerBlock {
@@ -35,7 +35,7 @@ test('pitfall M13: a reward can be spent once it is mature, and only rewards cre
 
   expect(ledger.account('miner').balance).toBe(5)
   expect(ledger.apply(block(pays('miner', 'bob', 5)))).toHaveProperty('matured')
-  expect(moneyIn(state)).toBe(30)
+  expect(moneyIn(state)).toBe(10 + 5 * 4)
 })
 
 test('pitfall M14: a sequence number can be used only once', () => {
@@ -43,9 +43,11 @@ test('pitfall M14: a sequence number can be used only once', () => {
   const ledger = ledgerOf(state)
   const before = structuredClone(state)
 
+  // Every payment here is alice's number 1. It cannot be used twice in one block.
   expect(ledger.apply(block(pays('alice', 'bob', 1), pays('alice', 'carol', 1)))).toBe('wrong-sequence')
   expect(state).toEqual(before)
 
+  // Nor can it be used in two blocks.
   ledger.apply(block(pays('alice', 'bob', 1)))
   expect(ledger.apply(block(pays('alice', 'bob', 1)))).toBe('wrong-sequence')
 })
@@ -56,7 +58,7 @@ test('pitfall M15: undoing a block removes the accounts that it created', () => 
   const immediateRewards = 0
 
   const undo = ledgerOf(state, immediateRewards).apply(
-    block(pays('alice', 'bob', 4), pays('bob', 'bob', 4), pays('bob', 'carol', 3, 2)),
+    block(pays('alice', 'bob', 4), pays('bob', 'bob', 4), pays('bob', 'carol', 3, { sequence: 2 })),
   )
 
   expect(state.accounts).toEqual({
@@ -76,10 +78,10 @@ test('pitfall M16: a payment is valid on one chain only, and expires', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
 
-  expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { chain: 'y' })))).toBe('other-chain')
+  expect(ledger.apply(block(pays('alice', 'bob', 1, { chain: 'y' })))).toBe('other-chain')
 
   // After this block, the next has height 2. A payment is valid up to the height of its expiry.
   ledger.apply(block())
-  expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 1 })))).toBe('expired')
-  expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 2 })))).toHaveProperty('accounts')
+  expect(ledger.apply(block(pays('alice', 'bob', 1, { expiry: 1 })))).toBe('expired')
+  expect(ledger.apply(block(pays('alice', 'bob', 1, { expiry: 2 })))).toHaveProperty('accounts')
 })

@@ -11,14 +11,15 @@ const c = Uint8Array.of(0x10)
 const d = Uint8Array.of(0x20, 0x21)
 const leaves = [a, b, c, d]
 
-test('matches the published roots for up to four leaves', () => {
-  expect([0, 1, 2, 3, 4].map((count) => merkleRoot(leaves.slice(0, count)).slice(0, 16))).toEqual([
-    'e3b0c44298fc1c14',
-    '6e340b9cffb37a98',
-    'fac54203e7cc696c',
-    'aeb6bcfe274b70a1',
-    'd37ee418976dd957',
-  ])
+test.each([
+  { count: 0, rootStart: 'e3b0c44298fc1c14' },
+  { count: 1, rootStart: '6e340b9cffb37a98' },
+  { count: 2, rootStart: 'fac54203e7cc696c' },
+  { count: 3, rootStart: 'aeb6bcfe274b70a1' },
+  { count: 4, rootStart: 'd37ee418976dd957' },
+])('matches the published root for $count leaves', ({ count, rootStart }) => {
+  const root = merkleRoot(leaves.slice(0, count))
+  expect(root.slice(0, rootStart.length)).toBe(rootStart)
 })
 
 test('pitfall M8: a repeated last leaf changes the root', () => {

@@ -15,9 +15,11 @@ const wrongKey = { sign: (statement: Uint8Array) => signatures.port('someone els
 const mismatch = 'the signing key of a does not match its public key'
 
 test('a producer with the wrong key stops before it stores a block or a vote', () => {
+  // a is the only producer, and has all of the stake.
   const options = chainOptions('a', { a: 1 })
   const world = new ManualWorld(['a'], (env, ids) => new DelegatedProofOfStake(overlay(env, wrongKey), ids, options))
 
+  // Casting a vote needs a signature, and so does producing a block once time passes.
   expect(() => world.ask('a', (node) => node.elect(['a']))).toThrow(mismatch)
   expect(() => world.runFor(60_000)).toThrow(mismatch)
 

@@ -48,10 +48,11 @@ test("a payment that another account's key has signed is rejected", () => {
 })
 
 test('a malformed order is rejected even if it is signed', () => {
+  // Neither '' nor 'constructor' is a valid node ID.
   for (const change of [{ amount: 0 }, { amount: 0.5 }, { sequence: 0 }, { to: '' }, { to: 'constructor' }]) {
     const signed = { ...order, ...change }
-    const amount = Math.ceil(signed.amount)
     // A fractional amount cannot be encoded, so sign the amount rounded up.
+    const amount = Math.ceil(signed.amount)
     const { signature } = signPayment({ ...signed, amount }, signatures.port('alice'))
 
     expect(isSound({ ...signed, signature }, verifier), JSON.stringify(change)).toBe(false)

@@ -23,7 +23,7 @@ function ledger(): ReplicatedLedger {
   return new ReplicatedLedger('x', { alice: 10 }, signatures.port(''))
 }
 
-/** Returns a context that records its result under `name`. */
+/** Returns a context, through which the ledger responds to one request. It records the result under `name`. */
 function recording(results: Record<string, unknown>, name: string): LedgerContext {
   return {
     paid: () => (results[name] = 'paid'),
@@ -35,12 +35,15 @@ function recording(results: Record<string, unknown>, name: string): LedgerContex
 
 /** Reads the balances of alice, bob and carol. */
 function balancesOf(machine: ReplicatedLedger): Record<string, number> {
-  let account: ((id: NodeId) => Account) | undefined
-  machine.read({ ...recording({}, ''), readable: (found) => (account = found) })
-  return Object.fromEntries(['alice', 'bob', 'carol'].map((id) => [id, account?.(id).balance ?? -1]))
+  const balances: Record<string, number> = {}
+  const readable = (account: (id: NodeId) => Account): void => {
+    for (const id of ['alice', 'bob', 'carol']) balances[id] = account(id).balance
+  }
+  machine.read({ ...recording({}, 'unused'), readable })
+  return balances
 }
 
-/** Concatenates length-prefixed operations, as a member does. */
+/** Concatenates operations, as a member does. Each follows its length, in four little-endian bytes. */
 function commandOf(...operations: readonly Uint8Array[]): Uint8Array {
   return joinBytes(operations.flatMap((bytes) => [Uint8Array.of(bytes.length, 0, 0, 0), bytes]))
 }

@@ -11,6 +11,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from '../core/index.ts'
+import { readSnapshot, snapshotOf } from './ledger-snapshot.ts'
 import { initialLedger, Ledger, type Account, type LedgerState, type PaymentRefusal } from './ledger.ts'
 import { isSound, readPayment, writePayment, type Payment } from './payment.ts'
 import { emptyPool, Pool } from './pool.ts'
@@ -27,9 +28,6 @@ export interface LedgerContext {
   failed(error: Failure): void
 }
 
-const snapshotVersion = 1
-const accountsPerChunk = 2000
-
 /**
  * The blockchain ledger as a state machine for a replicated log. Each command is a block whose payments are accepted or
  * rejected individually, in order. Blocks are never undone, so if two payments spend the same money, the first one is
@@ -43,6 +41,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
   /** `verifier` must know the keys of all accounts, and give the same result on every member. */
   constructor(chain: string, balances: Readonly<Record<NodeId, number>>, verifier: Pick<Signs, 'verify'>) {
     this.state = initialLedger(chain, balances)
+    // These blocks have no producer, so there are no rewards.
     this.ledger = new Ledger(() => this.state, { reward: 0, maturity: 0 })
     this.verifier = verifier
   }
@@ -80,38 +79,8 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
     context.failed(error)
   }
 
-  /** The format is a header (version, chain, height and number of accounts), followed by the accounts. */
   snapshot(): SnapshotSource {
-    const { chain, height } = this.state
-    // The chunks are read later, while payments go on. A payment replaces an account's object and never changes it, so
-    // this shallow copy keeps the current state.
-    const accounts = Object.entries(this.state.accounts)
-    /** The position of the next chunk's first account, or undefined before the first chunk. */
-    let position: number | undefined
-
-    return {
-      next: () => {
-        if (position !== undefined && position >= accounts.length) return undefined
-
-        const out = new Writer()
-        if (position === undefined) {
-          out.u32(snapshotVersion)
-          out.text(chain)
-          out.u53(height)
-          out.u32(accounts.length)
-        }
-
-        const from = position ?? 0
-        position = from + accountsPerChunk
-        for (const [id, { balance, sequence }] of accounts.slice(from, position)) {
-          out.text(id)
-          out.u53(balance)
-          out.u53(sequence)
-        }
-        return writtenBytes(out)
-      },
-      close: () => undefined,
-    }
+    return snapshotOf(this.state)
   }
 
   /** Collects the chunks of a snapshot, and replaces the state once all have arrived. */
@@ -130,11 +99,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
 export function paymentOperation(payment: Payment): Uint8Array {
   const out = new Writer(256)
   writePayment(payment, out)
-  return writtenBytes(out)
-}
-
-/** A copy of what has been written. `control` is the writer's buffer, which may be longer than that. */
-function writtenBytes(out: Writer): Uint8Array {
+  // `control` is the writer's buffer, of which `length` bytes are used.
   return out.control.slice(0, out.length)
 }
 
@@ -168,23 +133,4 @@ function unlessMalformed<T>(read: () => T): T | undefined {
     if (error instanceof Malformed) return undefined
     throw error
   }
-}
-
-function readSnapshot(bytes: Uint8Array): LedgerState {
-  const input = new Reader(bytes)
-  const version = input.u32()
-  if (version !== snapshotVersion)
-    throw new Malformed(`unsupported ledger snapshot version ${version}; this release reads version ${snapshotVersion}`)
-
-  const state = initialLedger(input.text(), {})
-  state.height = input.u53()
-
-  const accountCount = input.u32()
-  for (let i = 0; i < accountCount; i++) {
-    const id = input.text()
-    state.accounts[id] = { balance: input.u53(), sequence: input.u53() }
-  }
-
-  input.done()
-  return state
 }

@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
 import { branch, LongestChainNetwork } from '../../test/fixtures/chains/longest-chain-network.ts'
-import { resendPayments } from './exchange.ts'
+import { resendPayments } from './resend-payments.ts'
 import type { Payment } from './payment.ts'
 
 // Goal: a pending payment reaches the other nodes although its broadcast was lost, and the traffic is bounded.
 // Method: payments are put into one node's pool without a broadcast. A call of `resendPayments` sends them only if the
 // oldest was already waiting at the previous call, so the first call sends nothing. `holds` gives a node blocks.
 
+/** The first `count` payments of one payer. */
 function payments(count: number): Payment[] {
   const order = { chain: 'genesis', from: 'payer', to: 'shop', amount: 1, expiry: 100, signature: new Uint8Array() }
   return Array.from({ length: count }, (_, i) => ({ ...order, sequence: i + 1 }))

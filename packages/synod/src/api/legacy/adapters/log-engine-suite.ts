@@ -6,7 +6,8 @@ import { overlay } from '../../../core/overlay.ts'
 import type * as world from '../../../lab/log-engine/suite/engine-world.ts'
 import * as suite from '../../../lab/log-engine/suite/log-engine-suite.ts'
 import * as random from '../../../lab/log-engine/suite/random-world.ts'
-import { currentEngine, type GivenEngine } from './engine.ts'
+import { currentEngine } from './current-engine.ts'
+import type { GivenEngine } from './engine.ts'
 
 /** The argument from which the suite creates an engine. */
 type Environment<Message, Durable> = Parameters<world.LogEngineParts<unknown, Message, Durable, unknown>['create']>[0]

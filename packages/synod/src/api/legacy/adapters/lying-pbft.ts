@@ -4,7 +4,8 @@
 
 import type { Attack } from '../../../lab/pbft/attacks.ts'
 import * as current from '../../../lab/pbft/simulated-pbft.ts'
-import { distrustOf, type Distrust } from './engine.ts'
+import { distrustOf } from './current-engine.ts'
+import type { Distrust } from './engine.ts'
 import type { Pbft } from './pbft.ts'
 import { isInstance } from './instances.ts'
 

@@ -15,10 +15,7 @@ import { MemberWithLeases } from '../../../assembly/index.ts'
 import { present } from '../../../core/index.ts'
 import type {
   DiskError,
-  Index,
-  EngineStatus,
   Links,
-  Membership,
   Milliseconds,
   NodeId,
   Ports,
@@ -30,10 +27,8 @@ import * as current from '../../../member/index.ts'
 import type { DeferredMessages } from '../../../member/deferred-messages.ts'
 import type { Directory } from '../../../member/disk/directory.ts'
 import type { DiskSpace } from '../../../member/disk/disk-space.ts'
-import type { SyncWatch } from '../../../member/disk/sync-watch.ts'
 import type { Effects, Output } from '../../../member/effects.ts'
 import type { ApplyLoop } from '../../../member/apply-loop.ts'
-import type { ApplyTime } from '../../../member/apply-time.ts'
 import type { PeerMessage } from '../../../member/peer-messages.ts'
 import type { KnownDisks } from '../../../member/membership/known-disks.ts'
 import type { MembershipChanges } from '../../../member/membership/membership-changes.ts'
@@ -41,55 +36,14 @@ import type { PeerSet } from '../../../member/membership/peer-set.ts'
 import type { Removal } from '../../../member/membership/removal.ts'
 import type { SelfDescription } from '../../../member/membership/self-description.ts'
 import type { LogCompaction } from '../../../member/snapshots/log-compaction.ts'
-import { currentEngine, standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
-import { formerNames, type WithFormerNames } from './former-names.ts'
+import { currentEngine } from './current-engine.ts'
+import { standingOf, type GivenEngine, type LogEngine, type Standing } from './engine.ts'
+import type { WithFormerNames } from './former-names.ts'
 import type { Journal } from './journal.ts'
-import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
+import type { TrustPolicy } from './trust-policy.ts'
 import { isInstance } from './instances.ts'
-
-/**
- * The parts of a member that had other names in the first release. Each key is the part's name in that release, and
- * each value maps the former names of its fields and methods to the present ones. For example, `member.circle.look()`
- * is now `member.membership.peerSet.refresh()`.
- */
-const renamed = {
-  news: { due: 'sendDue' },
-  acquaintances: {
-    adopt: 'restore',
-    known: 'checkDisk',
-    contradicted: 'forgetMismatches',
-    removed: 'membersRemoved',
-    welcomed: 'handshakeAccepted',
-  },
-  circle: { hears: 'acceptsMessagesFrom', look: 'refresh', met: 'peerWelcomed', farewell: 'dropRemovedPeers' },
-  departure: { leave: 'halt' },
-  publication: { say: 'set', consider: 'publishIfNew', insist: 'retry' },
-  room: {
-    here: 'hasSpaceHere',
-    unquestioned: 'noneReportedFull',
-    changed: 'journalChanged',
-    isFull: 'peerIsFull',
-    forWrites: 'allowsWrites',
-    mayTell: 'shouldReport',
-  },
-  syncs: { took: 'onDuration', underWay: 'begin', isSlow: 'handleTimeout' },
-  upkeep: { begin: 'snapshotBegan', opened: 'removeSuperseded', taken: 'snapshotTaken', relyOn: 'deleteSuperseded' },
-} as const
-type Renamed = typeof renamed
-
-/** For each part, a function that adds the former names to that part in place, and returns the part. */
-const addAliases = {
-  counters: formerNames({ led: 'leaderChanged' }),
-  journal: formerNames({ holder: 'dependencies' }),
-  news: formerNames(renamed.news),
-  acquaintances: formerNames(renamed.acquaintances),
-  circle: formerNames(renamed.circle),
-  departure: formerNames(renamed.departure),
-  publication: formerNames(renamed.publication),
-  room: formerNames(renamed.room),
-  syncs: formerNames(renamed.syncs),
-  upkeep: formerNames(renamed.upkeep),
-}
+import { addAliases, type Renamed } from './member-aliases.ts'
+import { addReleasedFields, type ApplyLoopFields, type PeerSpace, type TimedSyncWatch } from './member-fields.ts'
 
 /** What a member is built from. `engine` may create an engine that was written for any release. */
 export interface MemberParts<Message, Durable, Context> extends Omit<
@@ -133,85 +87,6 @@ function currentPorts(ports: Ports): Ports {
     return estrange(peer)
   }
   return overlay(ports, { links: overlay(links, { requireHandshake }) })
-}
-
-/** The part that watches disk syncs, with the released callback that receives the duration of each sync. */
-type TimedSyncWatch = SyncWatch & { onDuration: ((time: Milliseconds) => void) | undefined }
-
-/**
- * The released fields of the apply loop, which applies committed entries to the state machine. A long command is one
- * that is applied in several steps, and an installation replaces the state with a snapshot.
- */
-interface ApplyLoopFields {
-  readonly applied: Index
-  readonly time: ApplyTime
-  readonly longCommand: { readonly underWay: boolean; readonly isUnfinished: boolean }
-  readonly installation: { readonly underWay: boolean }
-  readonly isInLongCommand: boolean
-  readonly isInstalling: boolean
-  readonly isBetweenEntries: boolean
-  run(): void
-}
-
-/**
- * Derives the released fields from the member's current state. `state.allows` says what the apply loop permits at this
- * moment. A graceful stop must wait while a long command is under way, reads must wait while a command is partly
- * applied, and the state can be saved only between two entries.
- */
-function applyLoopFields(core: current.Member<unknown, unknown, unknown>['core']): ApplyLoopFields {
-  const { state, applyTime, afterEngineCall } = core
-
-  return {
-    time: applyTime,
-    run: afterEngineCall,
-    longCommand: {
-      get underWay() {
-        return !state.allows.stopping
-      },
-      get isUnfinished() {
-        return !state.allows.reads
-      },
-    },
-    installation: {
-      get underWay() {
-        return state.stage.type === 'installing'
-      },
-    },
-    get applied() {
-      return state.applied
-    },
-    get isInLongCommand() {
-      return this.longCommand.underWay
-    },
-    get isInstalling() {
-      return this.installation.underWay
-    },
-    get isBetweenEntries() {
-      return state.allows.saving
-    },
-  }
-}
-
-/** The released members of `DiskSpace` that concern the peers' disks. The member's `health` now has this job. */
-interface PeerSpace {
-  readonly noneReportedFull: boolean
-  peerIsFull(peer: NodeId, now: Milliseconds): void
-  isPeerFull(peer: NodeId, now: Milliseconds): boolean
-  allowsWrites(status: EngineStatus, self: NodeId, now: Milliseconds): boolean
-  hasQuorumWithSpace(membership: Membership, now: Milliseconds, without?: NodeId): boolean
-}
-
-/** Forwards to `health`, which needs neither the time nor the status that the released methods were given. */
-function peerSpace(health: current.Member<unknown, unknown, never>['health']): PeerSpace {
-  return {
-    get noneReportedFull() {
-      return health.hasSpace && !health.peers.isAnyFull
-    },
-    peerIsFull: (peer) => health.peers.reportedFull(peer),
-    isPeerFull: (peer) => health.peers.isFull(peer),
-    allowsWrites: () => health.hasSpace,
-    hasQuorumWithSpace: (membership, _now, without) => health.hasQuorumWithSpace(membership, without),
-  }
 }
 
 export class Member<Message, Durable, Context> extends MemberWithLeases<Message, Durable, Context> {
@@ -366,7 +241,7 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     return this.counters
   }
 
-  // The parts under their names of the first release. Each getter also adds the aliases that `renamed` lists.
+  // The parts under their names of the first release. Each getter also adds the former names of the part's methods.
 
   /** @deprecated Use `deferredMessages`. */
   get news(): WithFormerNames<DeferredMessages<Message>, Renamed['news']> {
@@ -417,21 +292,6 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   settled(): void {
     this.afterEngineCall()
   }
-}
-
-/** Adds the released names that a subclass cannot provide, because they belong to the member's parts. */
-function addReleasedFields<Message, Durable, Context>(member: current.Member<Message, Durable, Context>): void {
-  copyWithGetters(peerSpace(member.health), member.disk.space)
-  addAliases.counters(member.counters)
-  addAliases.journal(member.journal)
-  const syncWatch = Object.assign(member.disk.syncWatch, { onDuration: undefined })
-  copyWithGetters(applyLoopFields(member.core), member.applyLoop)
-  Object.assign(member, { syncWatch, trust: trustPolicyOf(member.core) })
-}
-
-/** Copies all properties. Unlike with `Object.assign`, a getter stays a getter, and so follows later changes. */
-function copyWithGetters(from: object, to: object): void {
-  Object.defineProperties(to, Object.getOwnPropertyDescriptors(from))
 }
 
 /** Turns a member that Synod's own code has created from the base class into an instance of `Member`, in place. */

@@ -3,7 +3,8 @@
 // programs that use `distrust` keep working.
 
 import * as current from '../../../protocols/pbft/pbft.ts'
-import { distrustOf, type Distrust } from './engine.ts'
+import { distrustOf } from './current-engine.ts'
+import type { Distrust } from './engine.ts'
 import { isInstance } from './instances.ts'
 
 export class Pbft extends current.Pbft {

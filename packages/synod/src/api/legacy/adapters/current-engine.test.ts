@@ -1,7 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { byzantineFaults, crashFaults, isByzantineEngine, overlay, simpleMembership } from '../../../core/index.ts'
 import { defaultPbftOptions } from '../../../protocols/pbft/index.ts'
-import { currentEngine, type Distrust, type LogEngine } from './engine.ts'
+import { currentEngine } from './current-engine.ts'
+import type { Distrust, LogEngine } from './engine.ts'
 import { Pbft } from './pbft.ts'
 
 // Checks how `currentEngine` adapts engines of earlier releases. Today, an engine declares a `faultModel`, and a
@@ -28,21 +29,27 @@ test('PBFT needs no adapter', () => {
   expect(currentEngine(pbft)).toBe(pbft)
 })
 
-test.each<[string, (distrust: Distrust) => AnyEngine]>([
-  ['a wrapper', (distrust) => wrapper({ distrust })],
-  ['a frozen wrapper', (distrust) => Object.freeze(wrapper({ distrust }))],
-  ['an engine that inherits crash faults', (distrust) => wrapper({ distrust, faultModel: crashFaults })],
-  ['a modified PBFT', (distrust) => Object.assign(newPbft(), { distrust })],
-])('%s with `distrust` is Byzantine', (_, create) => {
+test.each<{ name: string; create: (distrust: Distrust) => AnyEngine }>([
+  { name: 'a wrapper', create: (distrust) => wrapper({ distrust }) },
+  { name: 'a frozen wrapper', create: (distrust) => Object.freeze(wrapper({ distrust })) },
+  {
+    name: 'an engine that inherits crash faults',
+    create: (distrust) => wrapper({ distrust, faultModel: crashFaults }),
+  },
+  { name: 'a modified PBFT', create: (distrust) => Object.assign(newPbft(), { distrust }) },
+])('$name with `distrust` is Byzantine', ({ create }) => {
   // Borrow the `distrust` of a real engine, with a spy in place of `publish`.
   const inner = newPbft()
   const publish = vi.fn<Distrust['publish']>(() => true)
   const engine = currentEngine(create(overlay(inner.distrust, { publish })))
+  if (!isByzantineEngine(engine)) throw new Error('the adapted engine is not Byzantine')
 
   // The adapter must follow later changes. With four replicas, `witnesses` (f + 1) becomes 2.
   inner.restore(inner.bootstrap(simpleMembership(['a', 'b', 'c', 'd'])))
+  expect(engine.witnesses).toBe(2)
 
-  expect(isByzantineEngine(engine) && [engine.witnesses, engine.publishContact('moved', 7)]).toEqual([2, true])
+  // It forwards the new method to the old one, with the arguments and the result.
+  expect(engine.publishContact('moved', 7)).toBe(true)
   expect(publish.mock.calls).toEqual([['moved', 7]])
 })
 
