@@ -1,22 +1,14 @@
-import { anObject, aPositiveNumber, aString, checkOptions, Rejected } from '../../core/index.ts'
-import type { Logger, Rule, Rules } from '../../core/index.ts'
+import { anObject, aPositiveNumber, aString, checkOptions } from '../../core/index.ts'
+import type { Logger, Rules } from '../../core/index.ts'
 import type { ClientApi, Declares } from '../../machine/index.ts'
 import { guardedLogger, silent } from '../../runtime/guarded-logger.ts'
 import { certificatesIn, type MemberTls, type TlsFiles } from '../../runtime/member-tls.ts'
-import {
-  checkCall,
-  commandRules,
-  queryRules,
-  subscribeRules,
-  type CommandOptions,
-  type ReadOptions,
-} from '../calls/call-options.ts'
+import { checkCall, commandRules, queryRules, subscribeRules } from '../calls/call-options.ts'
 import type { Commands, Queries } from '../calls/calls.ts'
 import type { Emitted, SubscribeOptions } from '../streams/subscriptions.ts'
-import type { Intent } from './call.ts'
 import { checkAddress, clientCredentials } from './dial.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { valueLengthMax, writeValue } from './messages.ts'
+import { commandIntent, methodProxy, queryIntent } from './method-proxy.ts'
 import type { RouterOptions } from './router.ts'
 import { RemoteSubscriptions } from './subscription.ts'
 import type { Transport } from './transport.ts'
@@ -136,47 +128,4 @@ function createTransport(
 
   if (signing === undefined) return new Dispatcher(options, callTimeout)
   return new VouchedClient(options, readClientKeys(signing, addresses), callTimeout)
-}
-
-/** Describes a call of a command, apart from its input. Throws `Rejected` if its idempotency key is invalid. */
-function commandIntent(name: string, options: CommandOptions | undefined): Intent {
-  const key = options?.key
-  if (key !== undefined && (typeof key !== 'string' || key === '' || key.length > 256))
-    throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
-  return { type: 'command', name, key }
-}
-
-/** Describes a call of a query, apart from its input. */
-function queryIntent(name: string, options: ReadOptions | undefined): Intent {
-  return { type: 'query', name, local: options?.consistency === 'local' }
-}
-
-type CommandOrReadOptions = CommandOptions & ReadOptions
-
-/**
- * Returns the object behind `commands` or `queries`. A client has only the machine's type, and does not know its names
- * at run time. So the object has a method for every name, and the member rejects a name that is not declared.
- */
-function methodProxy(
-  transport: Transport,
-  rules: Readonly<Record<string, Rule>>,
-  intentOf: (name: string, options: CommandOrReadOptions | undefined) => Intent,
-): object {
-  const method = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
-    new Promise((resolve, reject) => {
-      checkCall(name, options, rules)
-      const text = writeValue(input, 'input')
-      if (text.length > valueLengthMax)
-        throw new Rejected(`the input of ${name} exceeds ${valueLengthMax / 2 ** 20} MiB`, { code: 'too-large' })
-
-      transport.start(intentOf(name, options), text, resolve, reject, options?.signal)
-    })
-
-  // `await` looks for `then` on any object, and `JSON.stringify` for `toJSON`. Those must not become remote calls, so
-  // no machine may declare them. A name is sent in the header of a message, whose size is limited.
-  const isMethodName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
-  return new Proxy(
-    {},
-    { get: (_, name) => (typeof name === 'string' && isMethodName(name) ? method(name) : undefined) },
-  )
 }

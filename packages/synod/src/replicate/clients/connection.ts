@@ -1,21 +1,16 @@
 import type { Socket } from 'node:net'
-import { Malformed, messageOf, Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { Malformed, Rejected } from '../../core/index.ts'
 import type { Budget } from './budget.ts'
 import { Channel } from './channel.ts'
 import { isFailure, writeFailure } from './failures.ts'
 import { heapSizeOf } from './heap-size.ts'
 import { IncomingCall } from './incoming-call.ts'
-import {
-  headLengthMax,
-  protocolVersion,
-  readClientMessage,
-  readValue,
-  streamWindow,
-  valueLengthMax,
-  writeValue,
-} from './messages.ts'
+import { headLengthMax, protocolVersion, readValue, streamWindow, valueLengthMax, writeValue } from './messages.ts'
+import { readClientMessage } from './read-messages.ts'
 import type { ClientMessage, CommandRequest, MemberMessage, Request, VouchRequest } from './messages.ts'
-import type { EncodedEvent, Service } from './service.ts'
+import { isAsyncIterable, noteConsumed, writeEvent, writeItem, type OutgoingStream } from './outgoing-stream.ts'
+import type { Service } from './service.ts'
+import { overloaded, rejectionIfTooLarge, TooLong, unexpectedFailure, withinLimit } from './serving-failures.ts'
 import { Share } from './share.ts'
 
 interface ConnectionParts {
@@ -25,15 +20,6 @@ interface ConnectionParts {
   readonly isAdmin: boolean
   /** Logs why the connection is being closed. */
   readonly warn: (reason: string) => void
-}
-
-/** A subscription or an administrative call. It may send many items, and the client can cancel it. */
-interface Stream {
-  readonly controller: AbortController
-  /** The length of the items that the client has not consumed yet. */
-  unconsumed: number
-  /** Resumes the stream if it waits for the client to consume items. */
-  wake: (() => void) | undefined
 }
 
 /** The interval at which the listener calls `Connection.tick`. */
@@ -69,7 +55,7 @@ export class Connection {
   private readonly socket: Socket
   private readonly parts: ConnectionParts
   private readonly share: Share
-  private readonly streams = new Map<number, Stream>()
+  private readonly streams = new Map<number, OutgoingStream>()
   /**
    * The controllers that cancel the `vouch` requests in flight, by ID. With such a request, a client that trusts no
    * single member asks for a signed answer.
@@ -140,8 +126,6 @@ export class Connection {
    */
   tick(): void {
     const { channel } = this
-    const isIdle = this.clientId !== undefined && this.calls.size === 0
-    const limit = channel.isOpen ? silenceMs[isIdle ? 'idle' : 'busy'] : silenceMs.ending
 
     if (channel.hasReceived && this.clientId !== undefined) {
       channel.hasReceived = false
@@ -149,10 +133,17 @@ export class Connection {
       channel.send({ type: 'alive', commands: this.parts.service.commands })
     } else {
       this.silentTicks++
-      if (this.silentTicks * tickMs >= limit) this.socket.destroy()
+      if (this.silentTicks * tickMs >= this.toleratedSilenceMs) this.socket.destroy()
     }
 
     this.share.tick()
+  }
+
+  private get toleratedSilenceMs(): number {
+    if (!this.channel.isOpen) return silenceMs.ending
+
+    const isIdle = this.clientId !== undefined && this.calls.size === 0
+    return isIdle ? silenceMs.idle : silenceMs.busy
   }
 
   private receive(head: string, value: string): void {
@@ -192,13 +183,13 @@ export class Connection {
     const partialInputOfOthers = budget.partialInput - channel.partialInput
     const isCrowded = partialInputOfOthers >= budget.limits.partialInput
     // Once it is decoded, the text will take at least two bytes for each character.
-    const rejection = this.rejectionIfTooLarge(2 * channel.partialInput) ?? (isCrowded ? overloaded() : undefined)
-    if (rejection === undefined) return
+    const tooLarge = rejectionIfTooLarge(2 * channel.partialInput, budget.limits)
+    if (tooLarge === undefined && !isCrowded) return
 
     const message = readClientMessage(channel.skipMessage())
     if (!isRequest(message)) throw new Malformed('a message is too long')
     this.acceptNextId(message.id)
-    this.respond('error', message.id, writeFailure(rejection))
+    this.respond('error', message.id, writeFailure(tooLarge ?? overloaded()))
   }
 
   private countBuffers(): void {
@@ -227,19 +218,14 @@ export class Connection {
       return new Rejected(`a client can have at most ${streamsMax} subscriptions`, { code: 'denied' })
 
     const { limits } = budget
-    const isFull = this.calls.size >= callsMax || budget.calls >= limits.calls || budget.input >= limits.input
-    // An administrator must be able to inspect an overloaded member.
-    return this.rejectionIfTooLarge(inputSize) ?? (isFull && type !== 'admin' ? overloaded() : undefined)
-  }
+    const tooLarge = rejectionIfTooLarge(inputSize, limits)
+    if (tooLarge !== undefined) return tooLarge
 
-  private rejectionIfTooLarge(inputSize: number): Rejected | undefined {
-    const limit = this.parts.budget.limits.oneDecodedInput
-    if (inputSize <= limit) return undefined
-    return new Rejected(
-      `the decoded input would take more than ${Math.floor(limit / 2 ** 20)} MiB, a quarter of the member's heap: ` +
-        'split it into smaller ones, or give the members a larger heap with --max-old-space-size',
-      { code: 'too-large' },
-    )
+    // An administrator must be able to inspect an overloaded member.
+    if (type === 'admin') return undefined
+
+    const isFull = this.calls.size >= callsMax || budget.calls >= limits.calls || budget.input >= limits.input
+    return isFull ? overloaded() : undefined
   }
 
   /** Runs a call from its admission to its response. */
@@ -369,16 +355,15 @@ export class Connection {
     write: (item: unknown) => string,
   ): Promise<void> {
     const { id } = call.request
-    const stream: Stream = { controller: new AbortController(), unconsumed: 0, wake: undefined }
+    const stream: OutgoingStream = { controller: new AbortController(), unconsumed: 0, wake: undefined }
     const { signal } = stream.controller
     this.streams.set(id, stream)
 
     try {
       const items = await open(signal)
-      if (typeof items !== 'object' || items === null || !(Symbol.asyncIterator in items))
-        return this.sendResult(call, writeValue(items, 'result'))
+      if (!isAsyncIterable(items)) return this.sendResult(call, writeValue(items, 'result'))
 
-      for await (const item of items as AsyncIterable<unknown>) {
+      for await (const item of items) {
         // Wait until the client has consumed earlier items, and until the budget has space for another.
         while (!signal.aborted && stream.unconsumed >= streamWindow)
           await new Promise<void>((resolve) => (stream.wake = resolve))
@@ -414,46 +399,4 @@ export class Connection {
 
 function isRequest(message: ClientMessage): message is Request & { readonly id: number } {
   return 'id' in message && message.type !== 'cancel' && message.type !== 'consumed'
-}
-
-function overloaded(): Rejected {
-  return new Rejected('the member has too many calls in flight', { code: 'overloaded' })
-}
-
-function writeItem(item: unknown): string {
-  return writeValue(item, 'item')
-}
-
-/**
- * Encodes an event for the client. The event arrives as text, which all waiting subscribers share. It is decoded only
- * here, when this subscriber's turn has come, so that waiting costs little memory.
- */
-function writeEvent(item: unknown): string {
-  const { position, event } = item as EncodedEvent
-  return writeItem({ position, event: readValue(event) })
-}
-
-function noteConsumed(stream: Stream | undefined, length: number): void {
-  if (stream === undefined) return
-  stream.unconsumed -= length
-  stream.wake?.()
-}
-
-class TooLong extends Error {
-  override readonly message = `the response exceeds the limit of ${valueLengthMax / 2 ** 20} MiB`
-}
-
-function withinLimit(text: string): string {
-  if (text.length > valueLengthMax) throw new TooLong()
-  return text
-}
-
-/**
- * Turns an unexpected error, or a result that cannot be sent, into a failure for the client. A command or an
- * administrative call may have taken effect before the error, so its outcome is `Unknown`. A read is simply rejected.
- */
-function unexpectedFailure({ type }: Request, error: unknown): Failure {
-  const message = messageOf(error)
-  if (type === 'command' || type === 'admin') return new Unknown(message, { code: 'forgotten' }, error)
-  return new Rejected(message, { code: error instanceof TooLong ? 'too-large' : 'thrown' }, error)
 }

@@ -1,9 +1,11 @@
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { Emitted } from '../streams/subscriptions.ts'
 import { abandoned, lostLeadersMax } from '../execution/abandonment.ts'
-import { finalFailure, Sequences, type Call, type Intent } from './call.ts'
+import { finalFailure, type Call, type Intent } from './call.ts'
+import { Sequences } from './sequences.ts'
 import { isTransient } from './failures.ts'
 import { followEvents } from './follow.ts'
+import { clientClosed, lossesMax, lostTooOften, noteLoss, overdueMax, timeoutFailure } from './giving-up.ts'
 import type { Link } from './link.ts'
 import type { Request } from './messages.ts'
 import { Router, type RouterOptions } from './router.ts'
@@ -19,14 +21,7 @@ const lengthInFlightMax = 16 * 2 ** 20
 const unsentMax = 2 ** 20
 /** The resolution of timeouts, and the pause before a retry. */
 const tickMs = 50
-/**
- * An attempt is _overdue_ if its member has fallen silent after receiving it. The call is then repeated at another
- * member. But the call itself may be what blocks the members, and it must not block them all. So a call with this many
- * overdue attempts is not repeated, and waits for a response to one of them.
- */
-const overdueMax = 2
-/** A call may also be what crashes the members, so it fails once it has lost this many connections. */
-const lossesMax = 5
+
 /** The timer keeps running this long after the last call. */
 const lingerMs = 200
 /** Shared empty arrays, so that a new call need not allocate its own. */
@@ -106,7 +101,7 @@ export class Dispatcher implements Transport {
     if (intent.type === 'position') this.positionCalls.add(call)
     this.queueOf(call).add(call)
 
-    if (this.isClosed) this.fail(call, closed())
+    if (this.isClosed) this.fail(call, clientClosed())
     else if (signal !== undefined) this.failOnAbort(call, signal)
     this.schedule()
   }
@@ -176,7 +171,8 @@ export class Dispatcher implements Transport {
       return
     }
     this.idleTicks = 0
-    this.timer = this.timer?.ref() ?? setInterval(() => this.tick(), tickMs)
+    if (this.timer === undefined) this.timer = setInterval(() => this.tick(), tickMs)
+    else this.timer.ref()
   }
 
   private sendQueued(link: Link): void {
@@ -203,7 +199,7 @@ export class Dispatcher implements Transport {
     const now = performance.now()
     for (const call of this.calls) {
       if (call.until > now) break
-      this.fail(call, this.timedOut(call))
+      this.fail(call, timeoutFailure(call, this.timeout, this.router))
     }
 
     for (const call of this.retries) this.queueOf(call).add(call)
@@ -220,32 +216,12 @@ export class Dispatcher implements Transport {
     this.router.rest()
   }
 
-  /** Returns the most specific explanation for a call's timeout. */
-  private timedOut({ link, overdue, lastFailure }: Call): Rejected {
-    const prefix = `timed out after ${this.timeout} ms`
-    if (overdue.length >= overdueMax) {
-      const members = overdue.map((attempt) => attempt.link.status.member).join(' and ')
-      const reason = `members ${members} stopped responding after they were sent this call, which may be blocking them`
-      return new Rejected(`${prefix}: ${reason}`, { code: 'unreachable' })
-    }
-
-    const knownCause = this.router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
-    if (knownCause !== undefined) return new Rejected(`${prefix}: ${knownCause.message}`, knownCause.detail)
-
-    // Without an attempt, the call has never left its queue.
-    const awaitedLink = link ?? overdue[0]?.link
-    if (awaitedLink === undefined && lastFailure === undefined)
-      return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
-
-    const reason = lastFailure?.message ?? `member ${awaitedLink?.status.member} has not completed the call`
-    return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
-  }
-
   /** Sends the queue's calls in order, until one of them has to wait. */
   private sendQueue(queue: Set<Call>, link: Link): void {
     for (const call of queue) {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
+      // Urgent calls are exempt, because the position calls themselves are among them.
       if (queue !== this.queues.urgent && this.beganAfterPositionCall(call)) return
 
       const request = this.requestFor(call, link)
@@ -372,29 +348,10 @@ export class Dispatcher implements Transport {
 
   close(): void {
     this.isClosed = true
-    this.failAll(closed())
+    this.failAll(clientClosed())
     clearInterval(this.timer)
     this.router.close()
   }
-}
-
-export function closed(): Rejected {
-  return new Rejected('the client was closed', { code: 'stopping' })
-}
-
-/** Counts a lost connection against a call. */
-function noteLoss(call: Call, { status }: Link): void {
-  const { member, leader, runsOnLeader } = status
-  call.losses++
-
-  // A leader that runs commands before they are in the log may have been crashed by this one.
-  const mayHaveRun = call.intent.type === 'command' && runsOnLeader === true && member === leader
-  if (mayHaveRun && !call.lostLeaders.includes(member)) call.lostLeaders = [...call.lostLeaders, member]
-}
-
-function lostTooOften({ message }: Failure): Rejected {
-  const reason = `the call has lost ${lossesMax} connections, and is not repeated in case it crashes the members`
-  return new Rejected(`${reason}: ${message}`, { code: 'unreachable' })
 }
 
 /** Returns the deadline of the oldest call in the set, or Infinity if it is empty. */

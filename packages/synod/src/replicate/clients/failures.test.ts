@@ -11,8 +11,15 @@ test('the cause of a failure keeps its name, message and fields', () => {
 })
 
 test.each([
-  '{"message":"","detail":{"code":"denied"},"cause":{"message":{"toString":1}}}',
-  '~{"message":"","detail":{"code":"denied"},"cause":{"__proto__":["m"],"size":1}}',
-])('a cause from a faulty member does not throw: %s', (text) => {
+  {
+    flaw: 'an unprintable message',
+    text: '{"message":"","detail":{"code":"denied"},"cause":{"message":{"toString":1}}}',
+  },
+  {
+    // In a text that begins with `~`, `["m"]` encodes an empty Map. Assigning to the `size` of a Map throws.
+    flaw: 'a Map as its prototype',
+    text: '~{"message":"","detail":{"code":"denied"},"cause":{"__proto__":["m"],"size":1}}',
+  },
+])('a cause from a faulty member does not throw: $flaw', ({ text }) => {
   expect(() => readFailure(text)).not.toThrow()
 })

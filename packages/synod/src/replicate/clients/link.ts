@@ -4,7 +4,8 @@ import { Malformed, tlsFailure, Unknown, type Failure } from '../../core/index.t
 import { Channel } from './channel.ts'
 import { dial } from './dial.ts'
 import { readFailure } from './failures.ts'
-import { protocolVersion, readMemberMessage, readValue } from './messages.ts'
+import { protocolVersion, readValue } from './messages.ts'
+import { readMemberMessage } from './read-messages.ts'
 import type { ClientMessage, MemberMessage, MemberStatus, Request } from './messages.ts'
 
 /** Receives the responses to one request. A receiver has `item`, `result` or `text`, depending on what it expects. */
@@ -127,9 +128,10 @@ export class Link {
     })
 
     this.socket.on('error', (error) => this.onSocketError(error))
-    this.socket.on('end', () =>
-      this.closeAsLost(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`),
-    )
+    this.socket.on('end', () => {
+      const reason = 'it closed the connection'
+      this.closeAsLost(this.isWelcomed ? reason : `${reason}: ${addressAdvice}`)
+    })
     this.socket.on('drain', () => options.changed?.(this))
     this.timer = setInterval(() => this.tick(), tickMs)
   }
@@ -173,7 +175,9 @@ export class Link {
   /** Removes a call, and returns its receiver. */
   private removeCall(id: number): Responses | undefined {
     const responses = this.calls.get(id)
-    if (this.calls.delete(id) && this.isIdle) this.timer.unref()
+    const wasInFlight = this.calls.delete(id)
+    // An idle link must not keep the process alive.
+    if (wasInFlight && this.isIdle) this.timer.unref()
     return responses
   }
 

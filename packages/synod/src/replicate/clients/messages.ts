@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { Malformed } from '../../core/index.ts'
 import { decodeValue, encodeValue } from '../../machine/values.ts'
 
 export const protocolVersion = 1
@@ -58,7 +57,7 @@ export interface CommandRequest {
   readonly timeLeft?: number
 }
 
-const subjects = ['commands', 'queries', 'events'] as const
+export const subjects = ['commands', 'queries', 'events'] as const
 export type Subject = (typeof subjects)[number]
 
 /**
@@ -109,84 +108,10 @@ export type MemberMessage =
   | { readonly type: 'alive'; readonly commands: number }
   | { readonly type: 'item' | 'result' | 'error'; readonly id: number }
 
-type Head = Readonly<Record<string, unknown>>
+/** A message's head, before its fields have been checked. */
+export type Head = Readonly<Record<string, unknown>>
 
-const isText = (value: unknown): boolean => typeof value === 'string'
-const isOptionalText = (value: unknown): boolean => value === undefined || isText(value)
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0
 export const isRecord = (value: unknown): value is Head => typeof value === 'object' && value !== null
-
-/** Throws `Malformed`. */
-export function readClientMessage(text: string): ClientMessage {
-  return readHead(text, isClientMessage) as ClientMessage
-}
-
-/** Throws `Malformed`. */
-export function readMemberMessage(text: string): MemberMessage {
-  return readHead(text, isMemberMessage) as MemberMessage
-}
-
-function readHead(text: string, isValid: (head: Head) => boolean): unknown {
-  const head = decodeValue(text)
-  if (isRecord(head) && isValid(head)) return head
-  throw new Malformed('a message has an unknown type or invalid fields')
-}
-
-function isClientMessage(head: Head): boolean {
-  const { type, id, name } = head
-  switch (type) {
-    case 'command':
-      return isCommandRequest(head)
-    case 'query':
-      return isCount(id) && isText(name) && typeof head['local'] === 'boolean'
-    case 'subscribe':
-      return isCount(id) && isText(head['after'])
-    case 'vouch':
-      return isCount(id) && subjects.includes(head['about'] as Subject) && typeof head['proposes'] === 'boolean'
-    case 'admin':
-      return isCount(id) && isText(name)
-    case 'consumed':
-      return isCount(id) && isCount(head['length'])
-    case 'position':
-    case 'cancel':
-      return isCount(id)
-    case 'hello':
-      return isCount(head['version']) && typeof head['client'] === 'string' && /^[\w-]{1,64}$/.test(head['client'])
-    default:
-      return type === 'ping'
-  }
-}
-
-function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
-  if (timeLeft !== undefined && !isCount(timeLeft)) return false
-  if (!isCount(sequence) || !isCount(lowest)) return false
-
-  const isInWindow = sequence >= lowest && sequence - lowest < sequenceWindow
-  return isInWindow && isCount(id) && isText(name) && isOptionalText(key) && isCount(since)
-}
-
-function isMemberMessage(head: Head): boolean {
-  switch (head['type']) {
-    case 'result':
-    case 'item':
-    case 'error':
-      return isCount(head['id'])
-    case 'welcome':
-      return isText(head['cluster']) && isCount(head['electionTimeout']) && isCount(head['commands']) && isStatus(head)
-    case 'status':
-      return isStatus(head)
-    case 'refused':
-      return isText(head['reason']) && typeof head['permanent'] === 'boolean'
-    default:
-      return head['type'] === 'alive' && isCount(head['commands'])
-  }
-}
-
-function isStatus({ member, leader, problem, generation, addresses }: Head): boolean {
-  if (generation !== undefined && !isCount(generation)) return false
-  if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false
-  return isText(member) && isOptionalText(leader) && isOptionalText(problem)
-}
 
 /**
  * Encodes a message's value. Undefined becomes the empty text. Throws `NotPlain` for what cannot be encoded, such as a

@@ -3,6 +3,7 @@ import { Rejected } from '../../core/index.ts'
 import { isLoopback } from '../../runtime/member-addresses.ts'
 import { parseAddress } from './dial.ts'
 import { Link, type LinkEnd } from './link.ts'
+import { Target } from './target.ts'
 
 export interface RouterOptions {
   readonly addresses: readonly string[]
@@ -23,22 +24,6 @@ interface RouterEvents {
   failed(failure: Rejected): void
 }
 
-/** An address, and the recent attempts to use it. */
-class Target {
-  /** The connection to this address, from when it is dialed until it is chosen or ends. */
-  dialing: Link | undefined
-  /** Why the last connection has ended. */
-  end: LinkEnd | undefined
-  /** How often it has been dialed since it last served a call, or since the leader changed. */
-  attempts = 0
-  /** When its last connection ended. */
-  endedAt = -Infinity
-  /**
-   * How often it has stayed silent. Each time doubles the next timeout, so that a slow member eventually has enough.
-   */
-  timeouts = 0
-}
-
 /**
  * How useful a member is to a client. Higher is better. An `unready` member reports a problem, and a `leaderless` one
  * knows no leader.
@@ -56,9 +41,6 @@ function rankOf(link: Link | undefined): number {
 
 /** How long the router waits for an address that has not responded, before it goes on with another one. */
 const dialStaggerMs = 200
-/** How long a member may stay silent at first. Each timeout doubles that, up to `silenceDoublingsMax` times. */
-const silenceMs = 2000
-const silenceDoublingsMax = 3
 /** The pause before an address is tried again doubles with each attempt, up to a maximum. */
 const pauseMinMs = 25
 const pauseMaxMs = 1000
@@ -186,8 +168,7 @@ export class Router {
     this.link = link
     this.welcomed.delete(link)
 
-    const target = this.targets.get(link.address)
-    if (target !== undefined) Object.assign(target, { dialing: undefined, end: undefined })
+    this.targets.get(link.address)?.noteChosen()
     if (replaced !== undefined) this.drain(replaced)
   }
 
@@ -241,7 +222,7 @@ export class Router {
    */
   private dialDueAddresses(now: number): void {
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
-    const leaderAddress = follower?.addresses[follower.leader ?? '']
+    const leaderAddress = follower?.leader === undefined ? undefined : follower.addresses[follower.leader]
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
 
     const due = [...this.targets].filter(([address, { dialing, endedAt, attempts }]) => {
@@ -251,7 +232,8 @@ export class Router {
       return dialing === undefined && now >= endedAt + pause
     })
 
-    for (const [address, target] of due.toSorted(([, a], [, b]) => a.endedAt - b.endedAt)) {
+    const longestWaitingFirst = due.toSorted(([, a], [, b]) => a.endedAt - b.endedAt)
+    for (const [address, target] of longestWaitingFirst) {
       // Give a handshake in progress a head start before dialing the next address. The exception is a client that does
       // not know its cluster yet. It dials all addresses at once, to check that they lead to the same cluster.
       if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + dialStaggerMs) return
@@ -266,7 +248,7 @@ export class Router {
       address,
       tls: this.options.tls?.(),
       client: this.options.client,
-      silenceMs: silenceMs * 2 ** Math.min(target.timeouts, silenceDoublingsMax),
+      silenceMs: target.silenceMs,
       welcomed: (link) => {
         if (this.refuseIfRecovered(link)) return
         if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
@@ -289,13 +271,9 @@ export class Router {
 
   /** Called when a link has ended or fallen silent. Stops using it, and notes the failure in its target. */
   private stopUsing(link: Link, target: Target, end: LinkEnd): void {
-    if (target.dialing === link) target.dialing = undefined
     if (this.link === link) this.link = undefined
     this.welcomed.delete(link)
-
-    Object.assign(target, { end, endedAt: performance.now() })
-    if (link.hasServed) Object.assign(target, { attempts: 0, timeouts: 0 })
-    else if (end.kind === 'silent') target.timeouts++
+    target.noteEnded(link, end)
     this.events.changed()
   }
 

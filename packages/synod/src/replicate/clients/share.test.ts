@@ -1,6 +1,7 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { Budget, limitsFor } from './budget.ts'
+import { Budget } from './budget.ts'
+import { limitsFor } from './limits.ts'
 import { Share } from './share.ts'
 
 // Checks how the calls of several connections wait for a member's memory budget. Each connection has one `Share`. Its

@@ -1,7 +1,7 @@
 import { isError, Rejected, type Failure } from '../../core/index.ts'
 import { closable } from '../streams/closable.ts'
 import type { Emitted, SubscribeOptions } from '../streams/subscriptions.ts'
-import { closed as clientClosedError } from './dispatcher.ts'
+import { clientClosed } from './giving-up.ts'
 import type { Transport } from './transport.ts'
 
 const positionLengthMax = 256
@@ -28,7 +28,7 @@ export class RemoteSubscriptions {
    * the caller also gets the events that are emitted in between.
    */
   from({ after, signal }: SubscribeOptions): AsyncGenerator<Emitted<unknown>> {
-    if (this.isClosed) throw clientClosedError()
+    if (this.isClosed) throw clientClosed()
     if (after !== undefined && (typeof after !== 'string' || after.length > positionLengthMax))
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
 

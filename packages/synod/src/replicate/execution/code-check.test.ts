@@ -61,25 +61,52 @@ const order = { sku: 'tea', note: 'hot' }
 const readsSku: Code['run'] = (_, { sku }) => sku
 const readsNote: Code['run'] = (_, { sku, note }) => [sku, note]
 
-test.each<[string, unknown, InputSchema, InputSchema, string]>([
-  ['Zod', order, noted, item, 'note'],
-  ['Valibot', order, v.object({ sku: v.string(), note: v.string() }), v.object({ sku: v.string() }), 'note'],
-  ['an async schema', order, noted.refine(async () => true), item.refine(async () => true), 'note'],
-  ['a nested object', { item: order }, z.object({ item: noted }), z.object({ item }), 'item.note'],
-  ['an array', [{ sku: 'rice' }, order], z.array(noted), z.array(item), 'note'],
-  ['a set', new Set([order]), z.set(noted), z.set(item), 'note'],
-  ['a map', new Map([[1, order]]), z.map(z.number(), noted), z.map(z.number(), item), 'note'],
-])('a field that only the schema of the sender keeps is refused, with %s', async (_, input, newer, older, field) => {
+interface SchemaChange {
+  readonly title: string
+  readonly input: unknown
+  readonly newer: InputSchema
+  readonly older: InputSchema
+  /** The path of the field that only `newer` keeps. The default is `note`. */
+  readonly field?: string
+}
+
+test.each<SchemaChange>([
+  { title: 'Zod', input: order, newer: noted, older: item },
+  {
+    title: 'Valibot',
+    input: order,
+    newer: v.object({ sku: v.string(), note: v.string() }),
+    older: v.object({ sku: v.string() }),
+  },
+  {
+    title: 'an async schema',
+    input: order,
+    newer: noted.refine(async () => true),
+    older: item.refine(async () => true),
+  },
+  {
+    title: 'a nested object',
+    input: { item: order },
+    newer: z.object({ item: noted }),
+    older: z.object({ item }),
+    field: 'item.note',
+  },
+  { title: 'an array', input: [{ sku: 'rice' }, order], newer: z.array(noted), older: z.array(item) },
+  { title: 'a set', input: new Set([order]), newer: z.set(noted), older: z.set(item) },
+  { title: 'a map', input: new Map([[1, order]]), newer: z.map(z.number(), noted), older: z.map(z.number(), item) },
+])('a field that only the schema of the sender keeps is refused, with $title', async (change) => {
+  const { input, newer, older, field = 'note' } = change
+
   expect(await forward(input, { schema: newer }, { schema: older })).toBe(refusalForIgnoring(field))
   // The other way round, the newer leader gets the whole input, although the sender's schema would remove the field.
   expect(await forward(input, { schema: older }, { schema: newer })).toEqual(input)
 })
 
-test.each<[string, InputSchema | undefined, InputSchema | undefined]>([
-  ['no schema', undefined, undefined],
-  ['a schema that keeps undeclared fields', noted.loose(), item.loose()],
-  ['an async schema that keeps them', noted.loose(), item.loose().refine(async () => true)],
-])('a field that only the function of the sender reads is refused, with %s', async (_, newer, older) => {
+test.each<{ title: string; newer?: InputSchema; older?: InputSchema }>([
+  { title: 'no schema' },
+  { title: 'a schema that keeps undeclared fields', newer: noted.loose(), older: item.loose() },
+  { title: 'an async schema that keeps them', newer: noted.loose(), older: item.loose().refine(async () => true) },
+])('a field that only the function of the sender reads is refused, with $title', async ({ newer, older }) => {
   const sender = { run: readsNote, ...(newer && { schema: newer }) }
   const leader = { run: readsSku, ...(older && { schema: older }) }
 
@@ -87,14 +114,14 @@ test.each<[string, InputSchema | undefined, InputSchema | undefined]>([
   expect(await forward({ sku: 'tea' }, sender, leader)).toEqual({ sku: 'tea' })
 })
 
-test.each<[string, unknown, InputSchema]>([
-  ['Zod', order, noted],
-  ['Valibot', order, v.object({ sku: v.string(), note: v.optional(v.string()) })],
-  ['a schema that keeps undeclared fields', order, noted.loose()],
-  ['an async schema', order, noted.refine(async () => true)],
-  ['a nested field', { items: [order] }, z.object({ items: z.array(noted) })],
-  ['a map', new Map([[1, order]]), z.map(z.number(), noted)],
-])('a fix that starts to read a declared field is not refused, with %s', async (_, input, schema) => {
+test.each<{ title: string; input: unknown; schema: InputSchema }>([
+  { title: 'Zod', input: order, schema: noted },
+  { title: 'Valibot', input: order, schema: v.object({ sku: v.string(), note: v.optional(v.string()) }) },
+  { title: 'a schema that keeps undeclared fields', input: order, schema: noted.loose() },
+  { title: 'an async schema', input: order, schema: noted.refine(async () => true) },
+  { title: 'a nested field', input: { items: [order] }, schema: z.object({ items: z.array(noted) }) },
+  { title: 'a map', input: new Map([[1, order]]), schema: z.map(z.number(), noted) },
+])('a fix that starts to read a declared field is not refused, with $title', async ({ input, schema }) => {
   expect(await forward(input, { schema, run: readsNote }, { schema, run: readsSku })).toEqual(input)
 })
 
@@ -132,10 +159,12 @@ test('the leader rejects an input that its own schema refuses, or cannot store',
 })
 
 test('a command that the leader lacks is refused, unless a later version has removed it', async () => {
-  const without = (version: number): Handlers => new Handlers({ commands: {} }, version)
+  const sender = { version: 1 }
+  const leaderAtSameVersion = new Handlers({ commands: {} }, sender.version)
+  const leaderAtLaterVersion = new Handlers({ commands: {} }, sender.version + 1)
 
-  expect(await forward(order, {}, without(1))).toMatch(/^version-pending: .* has no command named order/)
-  expect(await forward(order, {}, without(2))).toEqual(order)
+  expect(await forward(order, sender, leaderAtSameVersion)).toMatch(/^version-pending: .* has no command named order/)
+  expect(await forward(order, sender, leaderAtLaterVersion)).toEqual(order)
 })
 
 // If the developer has declared a new version, the machine's option `rollout` applies, so no fields are compared.

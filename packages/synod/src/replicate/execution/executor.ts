@@ -15,7 +15,7 @@
  *
  * @module
  */
-import { assert, encodeUtf8, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
+import { assert, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import {
   usualCommandRules,
   type MachineContext,
@@ -31,6 +31,7 @@ import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import type { Job, JobOperation } from './job.ts'
+import { firstStampFrom, isVoidAfterApplying } from './stamps.ts'
 import { Uncommitted } from './uncommitted.ts'
 
 interface ExecutorParts {
@@ -260,21 +261,22 @@ export class Executor {
     if (isVoid) this.voided.push(job)
     else job.applied()
 
-    this.land(flight, !isVoid)
+    if (isVoid) this.isChainBroken = true
+    this.land(flight)
   }
 
   failed(flight: Flight, failure: Failure): void {
     flight.job.dropped(failure)
-    this.land(flight, false)
+    this.isChainBroken = true
+    this.land(flight)
   }
 
-  private land(flight: Flight, hasTakenEffect: boolean): void {
+  private land(flight: Flight): void {
     assert(!flight.hasLanded, 'an operation gets one response')
     flight.hasLanded = true
     this.bytesInFlight -= flight.bytes
     while (this.flights.first?.hasLanded === true) this.flights.shift()
 
-    if (!hasTakenEffect) this.isChainBroken = true
     if (this.flights.length === 0 && this.isChainBroken) this.startNewChain()
     this.checkWaitingSoon()
   }
@@ -308,31 +310,10 @@ export class Executor {
   }
 }
 
-/** Whether an operation that has just been applied has had no effect. `state` is the state right after it. */
-function isVoidAfterApplying(operation: JobOperation, state: ExecutorParts['machine']['state']): boolean {
-  // A repeat asks for the stored outcome of a call. If the call is new to the state, there is no such outcome.
-  if (operation.type === 'repeat') return state.isNew(operation.command)
-
-  // A run leaves its stamp on the state, unless it has found the wrong stamp there or its writes have failed.
-  return state.stamp !== operation.stamp
-}
-
 export function notLeading(): Rejected {
   return new Rejected('the leader changed before it ran the command', { code: 'no-leader' })
 }
 
 function overdue(): Rejected {
   return new Rejected('timed out while the command waited at the leader: it was not applied', { code: 'overloaded' })
-}
-
-/**
- * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which an executor's stamps count up.
- *
- * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
- * count. They also leave 2⁵¹ safe integers above them, which would take a process centuries to use up.
- */
-function firstStampFrom(seed: string): number {
-  // 13 hexadecimal digits are 52 bits.
-  const random52Bits = Number.parseInt(sha256(encodeUtf8(seed)).slice(0, 13), 16)
-  return 2 ** 52 + Math.floor(random52Bits / 2)
 }

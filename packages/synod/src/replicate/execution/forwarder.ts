@@ -17,6 +17,16 @@ import { abandoned, lostLeadersMax } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
 import { ownUseOf } from './code-check.ts'
 import type { SentCommand } from './execution.ts'
+import {
+  halfTimeoutsUntilResend,
+  inDoubt,
+  lostLeaders,
+  sessionExpired,
+  timeLeftOf,
+  tooLarge,
+  type AttemptNumber,
+  type Call,
+} from './forwarded-call.ts'
 import type { Intake } from './intake.ts'
 import { beginRequests, writeRequest, type Refusal } from './messages.ts'
 
@@ -31,26 +41,6 @@ interface ForwarderParts {
   readonly signals: Signals
 }
 
-/** The number of the message that carried an attempt. A refusal repeats it, to say which attempt is meant. */
-type AttemptNumber = number
-
-/** A command of this member that has no outcome yet. */
-interface Call {
-  readonly command: CommandOperation
-  /** Has the command's deadline, and receives its outcome. */
-  readonly sent: SentCommand
-  /** The attempts that were not refused, each with the term of its leader. Any of them may be applied. */
-  attempts: { readonly number: AttemptNumber; readonly term: Term }[]
-  /** When to send the call again, if it has no outcome by then and the leader is the same. */
-  resendAt: number
-  /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
-  abandonAt: number
-  /** Whether the call is in the forwarder's `outbox`. */
-  isInOutbox: boolean
-  /** Why the last attempt was refused. */
-  refusal: Rejected | undefined
-}
-
 /**
  * How many election timeouts a call still waits after it has lost too many leaders. A leader that was only slow may get
  * the command's result committed meanwhile.
@@ -58,8 +48,6 @@ interface Call {
 const abandonAfterTimeouts = 5
 /** Once a message has this size, further calls go into the next one. */
 const messageBytes = 256 * 1024
-/** A large command takes long to arrive. Each this many bytes delay its resend by half an election timeout. */
-const bytesPerHalfTimeout = 256 * 1024
 
 /** The codes of refusals that may be temporary: another leader, or the same one later, may accept the call. */
 const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
@@ -239,9 +227,7 @@ export class Forwarder {
 
   /** Records that a call was sent, and plans when to send it again. */
   private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
-    // The first pause is half an election timeout. It doubles with each attempt, so that a leader that is merely busy
-    // gets few copies.
-    const halfTimeouts = 2 ** call.attempts.length + Math.floor(call.command.text.length / bytesPerHalfTimeout)
+    const halfTimeouts = halfTimeoutsUntilResend(call)
 
     call.attempts.push({ number, term })
     call.resendAt = now + (halfTimeouts * this.member.electionTimeout) / 2
@@ -359,34 +345,4 @@ export class Forwarder {
       { code: 'version-pending' },
     )
   }
-}
-
-/** Counts the leaders before `term` that have had the call, and have not refused it. */
-function lostLeaders({ attempts }: Call, term: Term): number {
-  const earlierTerms = attempts.map((attempt) => attempt.term).filter((earlier) => earlier < term)
-  return new Set(earlierTerms).size
-}
-
-/** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
-function timeLeftOf({ sent }: Call, now: number): number {
-  const left = Math.min(sent.until - now, sent.caller?.timeLeft ?? Infinity)
-  return Math.min(Math.max(0, Math.ceil(left)), Number.MAX_SAFE_INTEGER)
-}
-
-function inDoubt({ message }: Rejected): Unknown {
-  return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code: 'timeout' })
-}
-
-function sessionExpired(): Unknown {
-  return new Unknown('the session expired before the result arrived: the command may have been applied', {
-    code: 'forgotten',
-  })
-}
-
-function tooLarge(bytes: number): Rejected {
-  return new Rejected(
-    `the command has ${bytes} bytes before and after its validation together, but the limit is ${largeCommandBytes}: ` +
-      'split it into smaller ones',
-    { code: 'too-large' },
-  )
 }

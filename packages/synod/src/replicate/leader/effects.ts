@@ -1,9 +1,10 @@
-import { isError, present, type Logger } from '../../core/index.ts'
+import { isError, type Logger } from '../../core/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import type { LocalMember } from '../local-member.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import type { Events } from '../streams/events.ts'
+import { RetrySchedule } from './retry-schedule.ts'
 
 /** The second argument of `perform`. */
 export interface EffectDetails {
@@ -41,8 +42,6 @@ interface Call {
 
 /** Maximum number of effects that are started but not recorded. A new leader may repeat all of them. */
 const unrecordedMax = 5000
-/** The pause after an effect's first failure, its second, and so on. Further failures get the last pause. */
-const pausesMs = [1000, 2000, 4000, 8000, 16_000, 32_000, 60_000]
 /** Once an effect has failed this often, each failure is reported as an event. */
 const failuresBeforeReport = 3
 /** Calls that keep all other effects waiting for this long are reported. */
@@ -63,8 +62,7 @@ const sliceMs = 10
  * 3. The call succeeds. The effect moves from `calls` to `performed`, and its record is proposed.
  * 4. The record is applied. The effect leaves `machine.effects`, `begun` and `performed`.
  *
- * If the call or the record fails, the effect leaves `begun`, and waits in one of the `pauseQueues` until its retry.
- * Each further failure makes the pause longer.
+ * If the call or the record fails, the effect leaves `begun`, and pauses in `retries` until its next attempt.
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
@@ -86,13 +84,8 @@ export class Effects<Effect> {
   /** The IDs of the effects that were performed here, but are not recorded in the log yet. */
   private readonly performed = new Set<number>()
 
-  /** How often each effect has failed under the current leadership. */
-  private readonly failureCounts = new Map<number, number>()
-  /**
-   * One queue for each length of pause. `retryTimes` maps an effect's ID to the time of its retry. All effects in a
-   * queue wait equally long, so its first entry is always the next one that is due.
-   */
-  private readonly pauseQueues = pausesMs.map((pause) => ({ pause, retryTimes: new Map<number, number>() }))
+  /** The effects that have failed under the current leadership. */
+  private readonly retries = new RetrySchedule()
   /**
    * A failed call of `perform` keeps its place in `concurrency` for a moment. Otherwise, an outage in which every call
    * fails at once would have all waiting effects tried in a burst. This is the number of places that are held so.
@@ -157,9 +150,8 @@ export class Effects<Effect> {
     const { timeout } = this.parts
     const [oldestCall] = this.calls.values()
     const nextTimeout = (oldestCall?.began ?? Infinity) + timeout
-    const nextRetries = this.pauseQueues.map(({ retryTimes }) => retryTimes.values().next().value ?? Infinity)
 
-    const deadlines = [nextTimeout, this.blockedAt, this.placesHeldUntil, ...nextRetries]
+    const deadlines = [nextTimeout, this.blockedAt, this.placesHeldUntil, ...this.retries.nextTimes]
     this.alarm.at(Math.min(...deadlines.filter((time) => time > this.advancedAt)))
   }
 
@@ -222,7 +214,7 @@ export class Effects<Effect> {
       const now = member.now()
       if (now >= this.sliceEnd) return this.alarm.after(0)
 
-      const id = this.nextRetry(now) ?? this.nextInScan()
+      const id = this.retries.takeDue(now) ?? this.nextInScan()
       if (id === undefined) break
 
       // An effect that is missing from the map has been recorded during its pause.
@@ -238,25 +230,11 @@ export class Effects<Effect> {
     return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.isStillLeading
   }
 
-  /** Takes an effect whose pause has ended, if there is one. */
-  private nextRetry(now: number): number | undefined {
-    for (const { retryTimes } of this.pauseQueues) {
-      if (retryTimes.size === 0) continue
-      const [earliest] = retryTimes
-      const [id, retryAt] = present(earliest, 'the map is not empty')
-      if (retryAt > now) continue
-
-      retryTimes.delete(id)
-      return id
-    }
-    return undefined
-  }
-
   /** Continues the scan to the next effect that is neither in progress nor paused. */
   private nextInScan(): number | undefined {
     for (let next = this.scan?.next(); next?.done === false; next = this.scan?.next()) {
       const id = next.value
-      if (!this.begun.has(id) && !this.failureCounts.has(id)) return id
+      if (!this.begun.has(id) && !this.retries.hasFailed(id)) return id
     }
 
     this.scan = undefined
@@ -288,11 +266,7 @@ export class Effects<Effect> {
 
   private pause(id: number, effect: Effect, error: unknown): void {
     const { member, events } = this.parts
-    const attempts = (this.failureCounts.get(id) ?? 0) + 1
-    this.failureCounts.set(id, attempts)
-
-    const { pause, retryTimes } = present(this.pauseQueues[attempts - 1] ?? this.pauseQueues.at(-1), 'there are pauses')
-    retryTimes.set(id, member.now() + pause)
+    const attempts = this.retries.addFailure(id, member.now())
 
     if (attempts >= failuresBeforeReport)
       events.report({ type: 'effect-failing', id, effect: structuredClone(effect), attempts, error })
@@ -300,7 +274,7 @@ export class Effects<Effect> {
 
   private forget(id: number): void {
     this.performed.delete(id)
-    this.failureCounts.delete(id)
+    this.retries.forget(id)
   }
 
   /** Waits until `perform` has finished or timed out. Then begins the next effect, without waiting for the record. */
@@ -369,8 +343,7 @@ export class Effects<Effect> {
     if (this.leadership === undefined) return
 
     for (const { controller } of this.calls.values()) controller.abort()
-    for (const { retryTimes } of this.pauseQueues) retryTimes.clear()
-    this.failureCounts.clear()
+    this.retries.clear()
     this.leadership = undefined
     this.scan = undefined
   }

@@ -138,7 +138,8 @@ export class Timers {
     }
 
     // Resume the waiting timers whose command is back.
-    const command = [...waitingCommands.keys()].find((name) => declared?.has(name) ?? true)
+    const isRunnable = (name: string): boolean => declared === undefined || declared.has(name)
+    const command = [...waitingCommands.keys()].find(isRunnable)
     return command !== undefined && this.allHaveSameCommands() ? { type: 'resumeTimers', command } : undefined
   }
 

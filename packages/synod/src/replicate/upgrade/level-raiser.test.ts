@@ -31,8 +31,9 @@ const atLevel1 = contactWith([
 ])
 
 /** Members a and b vote and are upgraded. The non-voter c has the given metadata. */
-function statusWith(c: string): EngineStatus {
-  const membership = { ...simpleMembership(['a', 'b']), learners: ['c'], contacts: { a: upgraded, b: upgraded, c } }
+function statusWith(contactOfC: string): EngineStatus {
+  const contacts = { a: upgraded, b: upgraded, c: contactOfC }
+  const membership = { ...simpleMembership(['a', 'b']), learners: ['c'], contacts }
   return { membership, committedMembership: membership } as unknown as EngineStatus
 }
 
@@ -43,9 +44,9 @@ class ScriptedMember extends ManualTime {
   readonly machine = { level: 0, commands: 0 }
   status = statusWith(upgraded)
   /** What the member learns when it catches up. */
-  latest: EngineStatus | undefined
+  statusAfterRead: EngineStatus | undefined
   /** Whether c's handshake shows a build of level 0. */
-  isGreetedByEarliest = false
+  handshakeShowsLevel0 = false
   readonly signals = new Signals()
   readonly raiser: LevelRaiser = new LevelRaiser({
     member: this,
@@ -62,7 +63,7 @@ class ScriptedMember extends ManualTime {
   }
 
   greetedAsEarliest(peer: string): boolean {
-    return peer === 'c' && this.isGreetedByEarliest
+    return peer === 'c' && this.handshakeShowsLevel0
   }
 
   async waitFor(condition: () => boolean): Promise<boolean> {
@@ -70,7 +71,7 @@ class ScriptedMember extends ManualTime {
   }
 
   async read<State>(take: () => State): Promise<{ state: State }> {
-    this.status = this.latest ?? this.status
+    this.status = this.statusAfterRead ?? this.status
     return { state: take() }
   }
 
@@ -95,8 +96,8 @@ function started(script: Partial<ScriptedMember>): ScriptedMember {
 
 test.each<[string, Partial<ScriptedMember>]>([
   ['its metadata', { status: statusWith(atLevel0) }],
-  ['its handshake', { isGreetedByEarliest: true }],
-  ['an entry that this member lacks', { latest: statusWith(atLevel0) }],
+  ['its handshake', { handshakeShowsLevel0: true }],
+  ['an entry that this member lacks', { statusAfterRead: statusWith(atLevel0) }],
 ])('a member that has gone back prevents finalization, as shown by %s', async (_, script) => {
   const member = started(script)
   expect(await member.levelAt(0)).toBe(0)

@@ -219,8 +219,9 @@ export class LevelRaiser {
   private async raiseToNewest(): Promise<Failure | undefined> {
     const { member, machine } = this.parts
     while (!this.isFinished) {
-      const { releaseObstacle: outdated, target } = this
-      if (outdated !== undefined) return new Rejected(`cannot finalize the upgrade: ${outdated}`, { code: 'malformed' })
+      const { releaseObstacle, target } = this
+      if (releaseObstacle !== undefined)
+        return new Rejected(`cannot finalize the upgrade: ${releaseObstacle}`, { code: 'malformed' })
 
       const outcome = await member.submit({ type: 'raise', level: target })
       // A failed operation does not matter if another member's raise has reached the target.
@@ -241,7 +242,8 @@ export class LevelRaiser {
   private logObstacle(): void {
     const { member, log } = this.parts
     const { obstacle } = this
-    if (obstacle === undefined || obstacle === this.loggedObstacle || member.status.leader === undefined) return
+    const isNew = obstacle !== undefined && obstacle !== this.loggedObstacle
+    if (!isNew || member.status.leader === undefined) return
 
     this.loggedObstacle = obstacle
     log.info(`the Synod upgrade is not finalized: ${obstacle}`)

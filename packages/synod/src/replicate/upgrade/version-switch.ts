@@ -276,11 +276,10 @@ export class VersionSwitch {
       .filter((candidate) => candidate !== member.self)
       .map(nameIn)
 
+    if (members.length > 0) return { type: 'switch-blocked', version, members, reason: notDeployed(version, members) }
+
     const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
-    const reason =
-      members.length > 0
-        ? notDeployed(version, members)
-        : (this.migrationMismatch ?? dialects ?? this.whyAwaitsSynodUpgrade(version))
+    const reason = this.migrationMismatch ?? dialects ?? this.whyAwaitsSynodUpgrade(version)
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 
@@ -290,9 +289,10 @@ export class VersionSwitch {
    */
   get blockedSwitch(): Obstacle | undefined {
     const { ownObstacle } = this
+    if (ownObstacle !== undefined) return ownObstacle
+
     const { membership } = this.parts.member.status
     const version = newestVersionOf(membership)
-    if (ownObstacle !== undefined) return ownObstacle
     if (version <= this.parts.machine.version) return undefined
 
     const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
@@ -325,17 +325,17 @@ export class VersionSwitch {
 
   /** Explains why `isReady` is false. */
   whyNotReady(): string {
-    const { newestOffered, failedMigration: failure, ownObstacle: obstacle } = this
+    const { newestOffered, failedMigration, ownObstacle } = this
     const { machine } = this.parts
-    if (failure !== undefined)
+    if (failedMigration !== undefined)
       return (
-        `the migration to version ${failure.version} has failed, and has changed nothing: ${failure.reason}. Fix it, ` +
-        'or start the members with the previous code'
+        `the migration to version ${failedMigration.version} has failed, and has changed nothing: ` +
+        `${failedMigration.reason}. Fix it, or start the members with the previous code`
       )
 
     // `awaitsMigration` says that the cluster has data in an old version, which this code can migrate but not run.
-    if (machine.awaitsMigration && obstacle !== undefined)
-      return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${obstacle.reason}`
+    if (machine.awaitsMigration && ownObstacle !== undefined)
+      return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${ownObstacle.reason}`
 
     return `the cluster cannot start at version ${newestOffered}: ${this.whyCannotStartAt(newestOffered)}`
   }

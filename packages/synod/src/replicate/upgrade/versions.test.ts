@@ -31,16 +31,32 @@ function cluster({
   return { ...simpleMembership(['a', 'b', 'c']), contacts, learners: learner === undefined ? [] : ['d'] }
 }
 
-test.each<[string, Membership, boolean]>([
-  ['all voters support it', cluster(), true],
-  ['a voter has old code', cluster({ c: old }), false],
-  ['a voter supports only later versions', cluster({ c: supporting(10, 11) }), false],
-  ['an outgoing voter has old code', { ...cluster({ c: old }), voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] }, false],
-  ['a voter runs a release without versions', cluster({ c: withoutVersions }), false],
-  ['a learner has old code', cluster({ learner: old }), true],
-  ['a learner runs a release without versions', cluster({ learner: withoutVersions }), false],
-  ['a voter has published nothing', cluster({ c: '' }), true],
-  ['most voters have published nothing', cluster({ b: '', c: '' }), false],
-])('whether the cluster may switch to a version if %s', (_, membership, expected) => {
-  expect(maySwitch(membership, 1)).toBe(expected)
+test.each<{ situation: string; membership: Membership; isAllowed: boolean }>([
+  { situation: 'all voters support it', membership: cluster(), isAllowed: true },
+  { situation: 'a voter has old code', membership: cluster({ c: old }), isAllowed: false },
+  {
+    situation: 'a voter supports only later versions',
+    membership: cluster({ c: supporting(10, 11) }),
+    isAllowed: false,
+  },
+  {
+    situation: 'an outgoing voter has old code',
+    membership: { ...cluster({ c: old }), voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] },
+    isAllowed: false,
+  },
+  {
+    situation: 'a voter runs a release without versions',
+    membership: cluster({ c: withoutVersions }),
+    isAllowed: false,
+  },
+  { situation: 'a learner has old code', membership: cluster({ learner: old }), isAllowed: true },
+  {
+    situation: 'a learner runs a release without versions',
+    membership: cluster({ learner: withoutVersions }),
+    isAllowed: false,
+  },
+  { situation: 'a voter has published nothing', membership: cluster({ c: '' }), isAllowed: true },
+  { situation: 'most voters have published nothing', membership: cluster({ b: '', c: '' }), isAllowed: false },
+])('whether the cluster may switch to a version if $situation', ({ membership, isAllowed }) => {
+  expect(maySwitch(membership, 1)).toBe(isAllowed)
 })

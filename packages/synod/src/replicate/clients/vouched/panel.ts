@@ -7,11 +7,12 @@
 import { Rejected, type Failure } from '../../../core/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
 import { parseAddress } from '../dial.ts'
-import { Link, type LinkEnd } from '../link.ts'
+import { Link } from '../link.ts'
 import type { RouterOptions } from '../router.ts'
+import { newEndpoint, problemText, recordEndedConnection, toleratedSilenceMs, type Endpoint } from './endpoint.ts'
 import type { Overview } from './overview.ts'
 import { readAnswer, type Answer, type Question } from './statements.ts'
-import { witnessesOf, type Voters } from './tally.ts'
+import { answersNeededFrom, type Voters } from './tally.ts'
 
 /** The connection options of any client, such as the members' addresses, together with the members' keys. */
 export interface PanelOptions extends RouterOptions {
@@ -28,29 +29,6 @@ export interface Asker {
   /** Called with an error. Errors are not signed, so an error proves nothing about the request's outcome. */
   failed(failure: Failure): void
 }
-
-/** The state of the connection to one address. */
-interface Endpoint {
-  /** The connection, or undefined between attempts to connect. */
-  link: Link | undefined
-  /** Whether the member has completed the handshake on `link`, which it does with a welcome message. */
-  isWelcomed: boolean
-  /** Why the latest connection or question has failed. */
-  problem: LinkEnd | undefined
-  /** How many connections have ended since the last valid answer. */
-  endedConnections: number
-  /** The earliest time for the next attempt to connect. */
-  nextDialAt: number
-}
-
-/** A connection is closed if its member stays silent for this long. */
-const baseSilenceMs = 2000
-/** After repeated silence, the limit grows to at most this multiple of `baseSilenceMs`. */
-const silenceFactorMax = 8
-
-/** The pause before reconnecting starts at the minimum, and doubles with each ended connection up to the maximum. */
-const reconnectPauseMinMs = 25
-const reconnectPauseMaxMs = 2000
 
 /**
  * The limit for a connection's send buffer. Without it, a member that stops reading could exhaust the client's memory.
@@ -124,7 +102,7 @@ export class Panel {
     const endpoint = this.endpoints.get(link.address)
 
     const onFailure = (failure: Failure): void => {
-      // A denial can make the client give up (see `finalFailure`). Any other error counts like a closed connection.
+      // A denial can make the client give up (see `reasonToGiveUp`). Any other error counts like a closed connection.
       const kind = failure.detail.code === 'denied' ? 'denied' : 'closed'
       if (endpoint?.link === link) endpoint.problem = { kind, reason: failure.message }
       asker.failed(failure)
@@ -191,10 +169,10 @@ export class Panel {
    * Returns an error if the client should give up, and otherwise undefined. It gives up if so many members deny it that
    * f + 1 answers are impossible, or if it has never reached any member. The f faulty members alone can cause neither.
    */
-  finalFailure(now: number): Rejected | undefined {
+  reasonToGiveUp(now: number): Rejected | undefined {
     const denying = [...this.endpoints.values()].filter(({ problem }) => problem?.kind === 'denied')
     const possibleAnswers = this.endpoints.size - denying.length
-    const neededAnswers = witnessesOf(this.voters)
+    const neededAnswers = answersNeededFrom(this.voters)
     if (possibleAnswers < neededAnswers) return this.failure('too few members accept this client', 'denied')
 
     // A client that has never reached any member is probably misconfigured, so it gives up after `firstContactMs`.
@@ -229,41 +207,6 @@ export class Panel {
   close(): void {
     for (const { link } of this.endpoints.values()) link?.close('the client was closed')
   }
-}
-
-function newEndpoint(): Endpoint {
-  return { link: undefined, isWelcomed: false, problem: undefined, endedConnections: 0, nextDialAt: 0 }
-}
-
-/** A silent member may only be busy or far away. Each new attempt therefore waits longer, until the time suffices. */
-function toleratedSilenceMs({ problem, endedConnections }: Endpoint): number {
-  if (problem?.kind !== 'silent') return baseSilenceMs
-  return baseSilenceMs * Math.min(1 + endedConnections, silenceFactorMax)
-}
-
-function recordEndedConnection(endpoint: Endpoint, end: LinkEnd): void {
-  const pauseMs = Math.min(reconnectPauseMaxMs, reconnectPauseMinMs * 2 ** endpoint.endedConnections)
-
-  endpoint.problem = endpoint.isWelcomed ? withOldReleaseHint(end) : end
-  endpoint.link = undefined
-  endpoint.isWelcomed = false
-  endpoint.endedConnections++
-  endpoint.nextDialAt = performance.now() + pauseMs
-}
-
-/**
- * A member whose release has no signed answers completes the handshake, and then denies the client at the first
- * question. So a denial after the handshake gets a hint about that likely cause.
- */
-function withOldReleaseHint(end: LinkEnd): LinkEnd {
-  if (end.kind !== 'denied') return end
-  return { kind: 'denied', reason: `its Synod release may be too old for a client with \`signing\`: ${end.reason}` }
-}
-
-/** Says what is wrong with an address. Returns undefined if the member is connected and reports no problem itself. */
-function problemText({ problem, isWelcomed, link }: Endpoint): string | undefined {
-  if (problem !== undefined) return problem.reason
-  return isWelcomed ? link?.status.problem : 'no response yet'
 }
 
 function isOnLoopback(address: string): boolean {

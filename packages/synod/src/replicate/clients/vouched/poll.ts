@@ -2,7 +2,7 @@ import { missingOutcome } from '../../../machine/signed/outcomes.ts'
 import type { Link } from '../link.ts'
 import type { Panel } from './panel.ts'
 import type { Question } from './statements.ts'
-import { agreedIn, tally, witnessesOf } from './tally.ts'
+import { agreedIn, tally, answersNeededFrom } from './tally.ts'
 
 /** What the members' answers prove about one call. */
 export type Finding =
@@ -89,7 +89,7 @@ export class Poll {
   get hasHeardEnough(): boolean {
     const { voters } = this.panel
     const answeredCount = [...this.answers.keys()].filter((key) => voters.has(key)).length
-    const faultyMax = witnessesOf(voters) - 1
+    const faultyMax = answersNeededFrom(voters) - 1
     return voters.size - answeredCount <= faultyMax
   }
 
@@ -97,7 +97,7 @@ export class Poll {
   findingOf(position: number): Finding {
     const { voters } = this.panel
     // This is f + 1.
-    const neededAnswers = witnessesOf(voters)
+    const neededAnswers = answersNeededFrom(voters)
     if (this.answers.size < neededAnswers) return { type: 'open' }
 
     const outcomes = Array.from(this.answers, ([key, fields]) => [key, fields[position]] as const)

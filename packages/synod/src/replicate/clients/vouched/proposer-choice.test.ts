@@ -11,7 +11,7 @@ import { questionOf } from './statements.ts'
 const names = ['a', 'b', 'c', 'd']
 const voters = new Map(names.map((name) => [`key of ${name}`, name]))
 const links = names.map((member) => ({ address: member, status: { member, leader: 'b' } }) as Link)
-const primary = links[1] as Link
+const primary = links[names.indexOf('b')] as Link
 
 /** Reports late batches of the primary, and returns the number of seconds until it is chosen again. */
 function secondsAvoided(choice: ProposerChoice, { now, batches = 1 }: { now: number; batches?: number }): number {
@@ -30,7 +30,7 @@ test('a primary that keeps being late is avoided for longer, until it has been p
   const choice = new ProposerChoice()
 
   // The primary is late every 31 seconds, which is just after the longest avoidance has ended.
-  const repeated = [0, 1, 2, 3, 4, 5, 6].map((turn) => secondsAvoided(choice, { now: turn * 31_000 }))
+  const repeated = [0, 1, 2, 3, 4, 5, 6].map((round) => secondsAvoided(choice, { now: round * 31_000 }))
   const muchLater = secondsAvoided(choice, { now: 1_000_000 })
 
   expect(repeated).toEqual([1, 2, 4, 8, 16, 30, 30])
@@ -42,7 +42,8 @@ test('a proposer that answers first has not failed, but one that responds with a
   // `Asker` that takes the response. This panel only collects the askers, so that the test can respond.
   const askers: Asker[] = []
   const ask: Panel['ask'] = (_link, _question, _proposes, asker) => askers.push(asker)
-  const poll = new Poll(questionOf('commands', 'batch'), { ask } as Panel, () => undefined)
+  const ignoreResponse = (): void => undefined
+  const poll = new Poll(questionOf('commands', 'batch'), { ask } as Panel, ignoreResponse)
   const everyMemberProposes = (): boolean => true
   const now = 0
   poll.ask(links, everyMemberProposes, now)

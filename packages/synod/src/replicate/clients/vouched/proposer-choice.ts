@@ -1,5 +1,5 @@
 import type { Link } from '../link.ts'
-import { witnessesOf, type Voters } from './tally.ts'
+import { answersNeededFrom, type Voters } from './tally.ts'
 
 /**
  * If a member should have proposed a batch and the batch is late, that member is avoided for a while. A correct member
@@ -28,12 +28,12 @@ export class ProposerChoice {
 
   /**
    * The first choice is the primary, PBFT's leader, which saves a message delay. A member counts as the primary if at
-   * least one correct member names it, so it takes f + 1 members (`witnessesOf`) if f can be faulty. The second choice
-   * is any ready member. The last is the member that was late longest ago.
+   * least one correct member names it, so it takes f + 1 members if f can be faulty. The second choice is any ready
+   * member. The last is the member that was late longest ago.
    */
   choose(links: readonly Link[], voters: Voters, now: number): Link | undefined {
     const isPrimary = ({ status }: Link): boolean =>
-      links.filter((other) => other.status.leader === status.member).length >= witnessesOf(voters)
+      links.filter((other) => other.status.leader === status.member).length >= answersNeededFrom(voters)
 
     const ready = links.filter((link) => link.status.problem === undefined && !this.isAvoided(link, now))
     return ready.find(isPrimary) ?? ready[0] ?? this.longestSinceLate(links)

@@ -1,3 +1,5 @@
+import { present } from '../../../core/index.ts'
+
 // Both limits allow for several seconds of traffic.
 const batchesMax = 16_384
 const totalLengthMax = 32 * 2 ** 20
@@ -46,9 +48,10 @@ export class RecentOutcomes {
   private removeOldest(): void {
     // The cached batches are the last `outcomes.size` that were added.
     const oldestSlot = (this.addedCount - this.outcomes.size) % batchesMax
-    const digest = this.digests[oldestSlot] ?? ''
+    const digest = present(this.digests[oldestSlot], 'the cache is not empty')
+    const outcomes = present(this.outcomes.get(digest), 'the oldest batch is cached')
 
-    this.totalLength -= lengthOf(this.outcomes.get(digest) ?? [])
+    this.totalLength -= lengthOf(outcomes)
     this.outcomes.delete(digest)
   }
 }

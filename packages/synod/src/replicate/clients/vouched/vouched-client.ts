@@ -4,7 +4,7 @@ import { isPosition } from '../../../machine/system/event-log.ts'
 import { isRichText } from '../../../machine/values.ts'
 import type { Emitted } from '../../streams/subscriptions.ts'
 import type { Call, Intent } from '../call.ts'
-import { closed } from '../dispatcher.ts'
+import { clientClosed } from '../giving-up.ts'
 import { readValue, writeValue } from '../messages.ts'
 import type { RouterOptions } from '../router.ts'
 import type { Transport } from '../transport.ts'
@@ -16,7 +16,7 @@ import { PendingCall } from './pending-call.ts'
 import { ProposerChoice } from './proposer-choice.ts'
 import { inputBytesMax } from './questions.ts'
 import { newNonce, questionOf, signBatch, type Question } from './statements.ts'
-import { witnessesOf } from './tally.ts'
+import { answersNeededFrom } from './tally.ts'
 import { VouchedEvents } from './vouched-events.ts'
 
 /** The resolution of timeouts. */
@@ -120,7 +120,7 @@ export class VouchedClient implements Transport {
   }
 
   private add(lane: Lane, call: PendingCall, signal?: AbortSignal): void {
-    if (this.isClosed) return call.fail(closed())
+    if (this.isClosed) return call.fail(clientClosed())
 
     if (signal !== undefined) call.failOnAbort(signal)
     lane.add(call)
@@ -217,7 +217,7 @@ export class VouchedClient implements Transport {
 
         // No further event has enough signatures yet. Ask the members, and sleep until an answer or the next tick.
         const now = performance.now()
-        const failure = this.panel.finalFailure(now)
+        const failure = this.panel.reasonToGiveUp(now)
         if (failure !== undefined) throw failure
 
         events.ask(now)
@@ -260,20 +260,21 @@ export class VouchedClient implements Transport {
     }
 
     this.busyAt = now
-    this.timer = this.timer?.ref() ?? setInterval(() => this.tick(), tickMs)
+    if (this.timer === undefined) this.timer = setInterval(() => this.tick(), tickMs)
+    else this.timer.ref()
     panel.connect(now)
     this.refreshIfDue(now)
 
     // Send nothing until f + 1 members are connected. Sending a command signs it, and from then on it may be applied.
     // A command that times out unsigned can instead be reported as certainly not applied.
     const { links } = panel
-    if (links.length < witnessesOf(panel.voters)) return
+    if (links.length < answersNeededFrom(panel.voters)) return
 
     const maySendCommands = this.pendingPositions === 0 && this.maySign(now)
     // `send` returns the time at which its lane wants to send the next batch, if it has one.
-    const queriesAt = this.queryLane.send(links, now) ?? Infinity
-    const commandsAt = (maySendCommands ? this.commandLane.send(links, now) : undefined) ?? Infinity
-    this.advanceAt(Math.min(queriesAt, commandsAt), now)
+    const queriesAt = this.queryLane.send(links, now)
+    const commandsAt = maySendCommands ? this.commandLane.send(links, now) : undefined
+    this.advanceAt(Math.min(queriesAt ?? Infinity, commandsAt ?? Infinity), now)
   }
 
   private advanceAt(time: number, now: number): void {
@@ -290,8 +291,7 @@ export class VouchedClient implements Transport {
     const { panel } = this
     const now = performance.now()
 
-    // The panel has a "final failure" if waiting for answers has become pointless.
-    const failure = this.isBusy ? panel.finalFailure(now) : undefined
+    const failure = this.isBusy ? panel.reasonToGiveUp(now) : undefined
     if (failure !== undefined) this.failWaiting(failure)
 
     for (const lane of [this.commandLane, this.queryLane]) lane.review(panel.links, now, this.timedOut)
@@ -303,14 +303,14 @@ export class VouchedClient implements Transport {
     if (failure === undefined && now - this.busyAt < lingerMs) return
 
     // The client is idle, so the only query that can be left is its own request for an overview.
-    this.queryLane.failAll(closed())
+    this.queryLane.failAll(clientClosed())
     clearInterval(this.timer)
     this.timer = undefined
     panel.rest()
   }
 
   private readonly timedOut = (): Rejected => {
-    const needed = witnessesOf(this.panel.voters)
+    const needed = answersNeededFrom(this.panel.voters)
     const message = `timed out after ${this.timeout} ms: fewer than ${needed} members have signed the same response`
     return this.panel.failure(message, 'no-leader')
   }
@@ -326,8 +326,8 @@ export class VouchedClient implements Transport {
 
   close(): void {
     this.isClosed = true
-    this.commandLane.failAll(closed())
-    this.queryLane.failAll(closed())
+    this.commandLane.failAll(clientClosed())
+    this.queryLane.failAll(clientClosed())
 
     clearInterval(this.timer)
     clearTimeout(this.nextBatchTimer)
@@ -336,8 +336,9 @@ export class VouchedClient implements Transport {
 }
 
 /**
- * Returns the encoded `[name, input]`, given the encoded input. Plain JSON can simply be spliced in. A _rich_ text,
- * with values such as a Map or a Date, has its own format, and must be decoded and encoded again.
+ * Returns the encoded `[name, input]`, given the encoded input, which is empty if there is none. Plain JSON can simply be
+ * spliced in. A _rich_ text, with values such as a Map or a Date, has its own format, and must be decoded and encoded
+ * again.
  */
 function callText(name: string, input: string): string {
   if (input === '') return JSON.stringify([name])

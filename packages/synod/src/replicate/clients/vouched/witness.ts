@@ -1,14 +1,15 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { encodeUtf8, Malformed, Rejected, type Failure } from '../../../core/index.ts'
-import { outcomeText, readCommandBatch, readQueryBatch, thrownOf } from '../../../machine/index.ts'
-import { asThrowable, type CommandBatch, type LoggedEvent } from '../../../machine/index.ts'
+import { readCommandBatch, readQueryBatch } from '../../../machine/index.ts'
+import type { CommandBatch } from '../../../machine/index.ts'
 import type { SigningKeys } from '../../../runtime/index.ts'
 import type { Alarm } from '../../alarm.ts'
 import type { Replica } from '../../replica.ts'
 import type { VouchRequest } from '../messages.ts'
 import { cancelled } from '../share.ts'
 import { BatchProposer } from './batch-proposer.ts'
-import { batchBytesMax, eventsFields, readEventsQuestion } from './questions.ts'
+import { waitForEvents } from './events-answer.ts'
+import { batchBytesMax } from './questions.ts'
 import { OrderedQueries } from './ordered-queries.ts'
 import { RecentOutcomes } from './recent-outcomes.ts'
 import { digestOf, keyTextOf, questionOf, writeAnswer, type Question } from './statements.ts'
@@ -22,9 +23,6 @@ interface Waiter {
   readonly resolve: (outcomes: readonly string[]) => void
   readonly reject: (failure: Failure) => void
 }
-
-/** No more events are added to an answer once it has this length. */
-const eventsLengthMax = 256 * 1024
 
 /**
  * Serves the PBFT clients that trust no single member. Such a client asks every member the same _question_: a batch of
@@ -77,14 +75,12 @@ export class Witness {
     const question = questionOf(about, text)
     const fields =
       about === 'events'
-        ? await this.waitForEvents(text, signal)
+        ? await waitForEvents(this.replica, text, signal)
         : await this.waitForOutcomes(question, proposes, signal)
 
     const { cluster } = this.replica.parts.settings
     return writeAnswer(question, { key: this.publicKey, cluster, fields }, this.privateKey)
   }
-
-  // Batches
 
   private async waitForOutcomes(
     question: Question,
@@ -184,39 +180,6 @@ export class Witness {
 
     if (waiters?.size === 0) this.waiters.delete(waiter.digest)
     return wasWaiting
-  }
-
-  // Events
-
-  /** Waits until there are events after the question's position, and returns as many as fit into an answer. */
-  private async waitForEvents(questionText: string, signal: AbortSignal): Promise<readonly string[]> {
-    const { subscriptions, machine } = this.replica
-    const after = readEventsQuestion(questionText)
-
-    try {
-      // The subscription serves only to wait for the first event, so the event is neither decoded nor used.
-      for await (const _ of subscriptions.from({ after, signal }, (text) => text)) break
-    } catch (error) {
-      // If the position is expired or unknown, the client needs proof of that. So this rejection becomes the signed
-      // answer.
-      const isBadPosition = error instanceof Rejected && error.detail.code.startsWith('position-')
-      if (isBadPosition) return [outcomeText(thrownOf(asThrowable(error)))]
-      throw error
-    }
-
-    const events: LoggedEvent[] = []
-    let length = 0
-    while (length < eventsLengthMax) {
-      const next = machine.state.system.events.after(events.at(-1)?.position ?? after)
-      // The event log returns a string instead of events if it cannot serve the position.
-      if (typeof next === 'string' || next.length === 0) break
-
-      for (const event of next) length += event.position.length + event.text.length
-      events.push(...next)
-    }
-
-    if (signal.aborted || events.length === 0) throw cancelled()
-    return eventsFields(events)
   }
 }
 

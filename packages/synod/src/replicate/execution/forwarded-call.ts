@@ -1,0 +1,68 @@
+import { Rejected, Unknown, type Term } from '../../core/index.ts'
+import type { CommandOperation } from '../../machine/index.ts'
+import { largeCommandBytes } from '../calls/command-size.ts'
+import type { SentCommand } from './execution.ts'
+
+// What the `Forwarder` remembers about a command that it sends to the leader, and the errors with which it may end the
+// call. Each sending of the command is an _attempt_. A leader is _lost_ if it was replaced without refusing the call.
+
+/** The number of the message that carried an attempt. A refusal repeats it, to say which attempt is meant. */
+export type AttemptNumber = number
+
+/** A command of this member that has no outcome yet. */
+export interface Call {
+  readonly command: CommandOperation
+  /** Has the command's deadline, and receives its outcome. */
+  readonly sent: SentCommand
+  /** The attempts that were not refused, each with the term of its leader. Any of them may be applied. */
+  attempts: { readonly number: AttemptNumber; readonly term: Term }[]
+  /** When to send the call again, if it has no outcome by then and the leader is the same. */
+  resendAt: number
+  /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
+  abandonAt: number
+  /** Whether the call is in the forwarder's `outbox`. */
+  isInOutbox: boolean
+  /** Why the last attempt was refused. */
+  refusal: Rejected | undefined
+}
+
+/** A large command takes long to arrive. Each this many bytes delay its resend by half an election timeout. */
+const bytesPerHalfTimeout = 256 * 1024
+
+/**
+ * Returns how many half election timeouts to wait for a response to the call's next attempt. The first pause is one. It
+ * doubles with each attempt, so that a leader that is merely busy gets few copies.
+ */
+export function halfTimeoutsUntilResend({ attempts, command }: Call): number {
+  return 2 ** attempts.length + Math.floor(command.text.length / bytesPerHalfTimeout)
+}
+
+/** Counts the leaders before `term` that have had the call, and have not refused it. */
+export function lostLeaders({ attempts }: Call, term: Term): number {
+  const earlierTerms = attempts.map((attempt) => attempt.term).filter((earlier) => earlier < term)
+  return new Set(earlierTerms).size
+}
+
+/** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
+export function timeLeftOf({ sent }: Call, now: number): number {
+  const left = Math.min(sent.until - now, sent.caller?.timeLeft ?? Infinity)
+  return Math.min(Math.max(0, Math.ceil(left)), Number.MAX_SAFE_INTEGER)
+}
+
+export function inDoubt({ message }: Rejected): Unknown {
+  return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code: 'timeout' })
+}
+
+export function sessionExpired(): Unknown {
+  return new Unknown('the session expired before the result arrived: the command may have been applied', {
+    code: 'forgotten',
+  })
+}
+
+export function tooLarge(bytes: number): Rejected {
+  return new Rejected(
+    `the command has ${bytes} bytes before and after its validation together, but the limit is ${largeCommandBytes}: ` +
+      'split it into smaller ones',
+    { code: 'too-large' },
+  )
+}

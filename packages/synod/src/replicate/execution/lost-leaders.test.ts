@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import {
+  callTimeout,
+  electionTimeout,
+  noLeader,
+  startCall,
+  type ScriptedProcess,
+} from '../../../test/fixtures/replicate/forwarded-call.ts'
+import type { Turn } from './job.ts'
+
+// With `execution: 'leader'`, a command may stall or crash the leader that runs it, and must not do that to one leader
+// after another. So the sender counts a leader as lost if it was replaced without refusing the call, and gives up after
+// two. In these tests, member a sends a call to the leader b, and the messages are delivered by hand.
+
+/** Lets b run the call's command, and then be replaced as the leader, which drops the job. */
+function runAndBeReplaced(b: ScriptedProcess, { commandMs }: { commandMs: number }): void {
+  let now = 0
+  // What the executor passes to a job. The call has not run before, and running it only advances the clock.
+  const turn = {
+    state: { isNew: () => true },
+    uncommitted: { hasRunOf: () => false },
+    speculation: {
+      runCall() {
+        now += commandMs
+        return now
+      },
+    },
+    member: { now: () => now },
+  }
+
+  b.jobs[0]?.start(turn as unknown as Turn)
+  b.jobs[0]?.dropped(noLeader)
+}
+
+test('a leader that is replaced after a quick command does not count as lost', async () => {
+  const { a, b, sent } = await startCall()
+  b.receive(a.outbox[0])
+
+  runAndBeReplaced(b, { commandMs: 1 })
+  for (const message of b.outbox) a.receive(message)
+
+  // b has refused the attempt.
+  expect(a.forwarder.isQueued(sent)).toBe(true)
+})
+
+test('a leader that is replaced after a slow command counts as lost', async () => {
+  const { a, b } = await startCall()
+  b.receive(a.outbox[0])
+
+  runAndBeReplaced(b, { commandMs: electionTimeout })
+
+  // The command may have caused the election, so b sends no refusal.
+  expect(b.outbox).toEqual([])
+})
+
+test('a call is not sent to a third leader', async () => {
+  const { time, a, responses } = await startCall()
+
+  // The terms 2 and 3 follow, a few milliseconds apart. Nobody responds, so the leaders of the terms 1 and 2 are lost.
+  for (const term of [2, 3]) {
+    a.learn({ term })
+    await time.runUntil(10 * term)
+  }
+  await time.runUntil(callTimeout / 2)
+
+  expect(a.outbox).toHaveLength(2)
+  expect(responses).toMatchObject([{ name: 'Unknown', detail: { code: 'abandoned' } }])
+})
