@@ -23,7 +23,8 @@ export function publishedCounts(page: string, { name: model, parameters }: Explo
   // The table reaches from the model's command to the end of the code block.
   const fromCommand = page.slice(page.indexOf(`synod explore ${model} `))
   const [table = ''] = fromCommand.split('\n```')
-  const rows = [...table.matchAll(/^(--.+?) +(\d+) +(\d+) +(\d+)$/gm)]
+  const flagsAndThreeCounts = /^(--.+?) +(\d+) +(\d+) +(\d+)$/gm
+  const rows = [...table.matchAll(flagsAndThreeCounts)]
 
   return rows.map(([, bounds = '', states, transitions, levels]) => {
     const flags = [...bounds.matchAll(/--(\S+) (\d+)/g)]

@@ -60,6 +60,7 @@ describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
     for (const id of world.members.keys()) if (!remove.includes(id)) world.start(id)
 
     expect(world.until(() => world.leader() !== undefined)).toBe(true)
+    // The leader may change again, so keep trying. While there is none, try a, which is never removed.
     expect(world.until(() => world.propose(world.leader() ?? 'a', 1))).toBe(true)
   })
 })

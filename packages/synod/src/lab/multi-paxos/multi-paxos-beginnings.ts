@@ -50,6 +50,7 @@ const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) 
  * like Raft's Pre-Vote. Afterwards, its prepare messages to the other servers are in flight.
  */
 function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
+  // An event's text includes its message as JSON.
   const allSupportArrives: Step = { each: [`${candidate} receives `, '"type":"support"'] }
   const otherCanvassesAreLost: Step = { each: [' is lost', '"type":"canvass"'] }
 

@@ -1,18 +1,17 @@
-import { simpleMembership, type NodeId, type TimerName } from '../../core/index.ts'
+import { simpleMembership } from '../../core/index.ts'
 import { ActorSpace, describeModel, integer, toggle, type Explorable, type System } from '../../explorer/index.ts'
 import {
   defaultMultiPaxosOptions,
   isIrrelevant,
   MultiPaxos,
-  type Message,
   type MultiPaxosEnvironment,
   type MultiPaxosOptions,
 } from '../../protocols/multi-paxos/index.ts'
 import {
   changeBound,
-  featureBounds,
   damageOf,
   entriesText,
+  featureBounds,
   isWithinEntries,
   withLinks,
   type EngineFeatures,
@@ -23,6 +22,7 @@ import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './multi-paxos-beginnings.ts'
 import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
+import { WithoutCanvass, withoutHeartbeats } from './reduced-multi-paxos.ts'
 
 // The word "round" has two uses in Multi-Paxos. A _ballot round_ is the number of a ballot, like Raft's term. Within
 // its ballot, a leader also numbers its _heartbeat rounds_. A _canvass_ is a server's request for support before it
@@ -135,37 +135,6 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
 
 /** Tells the user that the search leaves out the `lease` timeouts of the last ballot. */
 const lastLeaseText = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
-
-/** Returns an environment that drops heartbeats, which are accept messages without proposals. */
-function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
-  const sendAhead = (to: NodeId, message: Message): void => {
-    if (message.type !== 'accept' || message.proposals.length > 0) env.sendAhead(to, message)
-  }
-  return Object.assign(Object.create(env) as MultiPaxosEnvironment, { sendAhead })
-}
-
-/** A variant whose canvass succeeds at once, without any messages. */
-class WithoutCanvass extends MultiPaxos {
-  private readonly voters: readonly NodeId[]
-
-  constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, voters: readonly NodeId[]) {
-    const send = (to: NodeId, message: Message): void => {
-      if (message.type !== 'canvass' && message.type !== 'support') env.send(to, message)
-    }
-    super(Object.assign(Object.create(env) as MultiPaxosEnvironment, { send }), options)
-    this.voters = voters
-  }
-
-  override timeout(timer: TimerName): void {
-    super.timeout(timer)
-
-    // If the timeout has started a canvass, grant it in the name of each voter until it succeeds.
-    const { promised, highestRoundSeen, decided } = this.state
-    const canvassedBallot = highestRoundSeen + 1
-    const support = { type: 'support', round: canvassedBallot, granted: true, promised, decided } as const
-    for (const id of this.voters) if (this.state.role === 'canvasser') this.receive(support, id)
-  }
-}
 
 /**
  * The model for `synod explore`. Each bound is a flag. The numbers after its text are its default, minimum and maximum.

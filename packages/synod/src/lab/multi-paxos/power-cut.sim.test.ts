@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { tinyMemberOptions } from '../../testing/member-world.ts'
 import { playPowerCut } from '../../../test/fixtures/member/power-cut.ts'
 
@@ -10,13 +11,17 @@ const script = { seed: 1, puts: 40, engine: 'multi-paxos', member: tinyMemberOpt
 /** A run without a power failure. Its `operations` are the number of disk operations of each member. */
 const uninterrupted = playPowerCut({ ...script, cut: undefined })
 
+function diskOperationsOf(node: string): number {
+  return present(uninterrupted.operations[node], 'every member has used its disk')
+}
+
 test('without a power failure, every put is acknowledged across two elections', () => {
   expect(uninterrupted).toMatchObject({ violations: [], acknowledged: 40, unknown: 0, elections: 2 })
 })
 
 test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk operations', (node) => {
   const broken: unknown[] = []
-  for (let after = 1; after <= (uninterrupted.operations[node] ?? 0); after++) {
+  for (let after = 1; after <= diskOperationsOf(node); after++) {
     const outcome = playPowerCut({ ...script, cut: { node, after } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }
@@ -26,7 +31,7 @@ test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk op
 
 test('the cluster survives a simultaneous power failure of all members', () => {
   const broken: unknown[] = []
-  for (let after = 1; after <= (uninterrupted.operations['a'] ?? 0); after++) {
+  for (let after = 1; after <= diskOperationsOf('a'); after++) {
     const outcome = playPowerCut({ ...script, cut: { node: 'a', after, all: true } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }

@@ -44,7 +44,7 @@ function undecidedSlots({ log, compacted, decided }: MultiPaxosState): MultiPaxo
 
 /** The coverage goals for Multi-Paxos. */
 export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
-  onTransition('a leader was deposed', ({ role }, { role: after }) => role === 'leader' && after !== 'leader'),
+  onTransition('a leader was deposed', (before, after) => before.role === 'leader' && after.role !== 'leader'),
   whenever('two led at once, in different ballots', ({ state }, nodes) => {
     const { role, promised } = state
     return (
@@ -77,14 +77,14 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
   whenever('a candidate had to learn what others had decided', ({ state }) => {
     return state.role === 'candidate' && state.mustLearnThrough > state.decided
   }),
-  onTransition('a snapshot replaced a log', ({ last }, { compacted }) => compacted > last),
-  onTransition('a log was compacted', ({ compacted }, state) => state.compacted > compacted),
+  onTransition('a snapshot replaced a log', (before, after) => after.compacted > before.last),
+  onTransition('a log was compacted', (before, after) => after.compacted > before.compacted),
   whenever('a read waited for a quorum', ({ state }) => state.reads.length > 0),
   whenever('leadership was handed over', ({ state }) => state.transfer !== undefined),
   whenever('a part of a journal was lost', ({ state }) => state.repair !== undefined),
   onTransition(
     'what was lost was made good by the peers',
-    ({ repairing }, { repair }) => repairing && repair === undefined,
+    (before, after) => before.repairing && after.repair === undefined,
   ),
   whenever('a restart found a log', ({ state, incarnation }) => incarnation > 1 && state.log.length > 0),
 ]
@@ -100,5 +100,5 @@ export const membershipSituations: readonly Situation<MultiPaxosNode>[] = [
   whenever('a leader removed itself', ({ id, state }) => {
     return state.role === 'leader' && !state.activeMembership.membership.voters.includes(id)
   }),
-  onTransition('a newcomer was caught up by a snapshot', ({ last }, { compacted }) => last === 0 && compacted > 0),
+  onTransition('a newcomer was caught up by a snapshot', (before, after) => before.last === 0 && after.compacted > 0),
 ]

@@ -13,6 +13,11 @@ import type { MemberEnvironment } from '../log-engine/engine-observer.ts'
 
 type Environment = MemberEnvironment<Message, Durable>
 
+/** The key for the requests of the member `origin` that were given to a replica. */
+function givenKey(replica: NodeId, origin: NodeId): string {
+  return `${replica} ${origin}`
+}
+
 export const blameCheckName = 'a backup blames the primary only for a request that the primary was sent'
 
 /**
@@ -81,12 +86,12 @@ export class BlameCheck {
   }
 
   private noteGiven(replica: NodeId, { command }: Request): void {
-    const key = `${replica} ${command.origin}`
+    const key = givenKey(replica, command.origin)
     this.highestGiven.set(key, Math.max(this.highestGiven.get(key) ?? 0, command.sequence))
   }
 
   private wasGiven(replica: NodeId, { origin, sequence }: { origin: NodeId; sequence: number }): boolean {
-    return sequence <= (this.highestGiven.get(`${replica} ${origin}`) ?? 0)
+    return sequence <= (this.highestGiven.get(givenKey(replica, origin)) ?? 0)
   }
 
   /** A backup sets a timer in both ways of blaming the primary, so that is when the check runs. */

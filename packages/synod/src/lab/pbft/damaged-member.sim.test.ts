@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { present } from '../../core/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
 import { writeConsent } from '../../member/index.ts'
 import type { VirtualDisk } from '../../simulator/index.ts'
-import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
+import type { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
+import { startPbftCluster } from '../../../test/fixtures/pbft/pbft-members.ts'
 
 // Goal: a member with a damaged disk is repaired by its peers, without any client traffic, and then votes again.
 // Method: complete members. After the repair another member is killed, so that every quorum needs the repaired one.
@@ -25,30 +26,43 @@ function damageSnapshot(disk: VirtualDisk, cluster: TallyCluster): void {
   disk.corrupt(`snapshot-${cluster.present('a').status.snapshot?.index}-0`, offset, length)
 }
 
+function restart(cluster: TallyCluster, id: NodeId): void {
+  cluster.kill(id)
+  cluster.start(id)
+}
+
+/** Runs until the member has begun a repair, and then until it has finished it. */
+function expectRepair(cluster: TallyCluster, id: NodeId): void {
+  expect(cluster.run(1000, () => cluster.member(id)?.status.repairing === true)).toBe(true)
+  expect(cluster.run(20_000, () => cluster.member(id)?.status.repairing === false)).toBe(true)
+}
+
+/** The interval is so long that it causes no snapshot. */
+const noPeriodicSnapshots = { snapshotInterval: 100_000 }
+
 test.each([
   { what: 'journal, before any snapshot', puts: 8, isPrimary: false, damage: damageJournal },
   { what: 'journal', puts: 50, isPrimary: false, damage: damageJournal },
   { what: 'journal, at the primary', puts: 50, isPrimary: true, damage: damageJournal },
   { what: 'snapshot', puts: 50, isPrimary: false, damage: damageSnapshot },
 ])('a damaged $what is repaired', ({ puts, isPrimary, damage }) => {
-  const cluster = new TallyCluster({ engine: 'pbft' })
-  cluster.startAll()
+  const cluster = startPbftCluster()
   cluster.puts(1, puts)
   cluster.run(500)
 
   const victim = present(isPrimary ? cluster.leader() : cluster.followers().at(-1), 'the cluster has such a member')
   damage(cluster.node(victim).disk, cluster)
-  cluster.kill(victim)
-  cluster.start(victim)
-  const isRepairing = (): boolean | undefined => cluster.member(victim)?.status.repairing
-  expect(cluster.run(1000, () => isRepairing() === true)).toBe(true)
-  expect(cluster.run(20_000, () => isRepairing() === false)).toBe(true)
+  restart(cluster, victim)
+  expectRepair(cluster, victim)
 
   // The damaged bytes may still be on disk, but another restart must not start a second repair.
   cluster.run(100)
-  cluster.kill(victim)
-  cluster.start(victim)
-  expect(cluster.run(100, () => isRepairing() === true && cluster.member(victim)?.phase === 'running')).toBe(false)
+  restart(cluster, victim)
+  const isRunningUnderRepair = (): boolean => {
+    const member = cluster.member(victim)
+    return member?.status.repairing === true && member.phase === 'running'
+  }
+  expect(cluster.run(100, isRunningUnderRepair)).toBe(false)
 
   // With another member down, every quorum needs the repaired one.
   const other = cluster.members.find((id) => id !== victim)
@@ -58,9 +72,7 @@ test.each([
 })
 
 test('a member that has lost the beginning of its journal is repaired before any snapshot', () => {
-  // The interval is so long that no snapshot is taken.
-  const cluster = new TallyCluster({ engine: 'pbft', pbft: { snapshotInterval: 100_000 } })
-  cluster.startAll()
+  const cluster = startPbftCluster({ pbft: noPeriodicSnapshots })
   const { disk } = cluster.node('d')
   // Write until the journal has four segments.
   let puts = 0
@@ -71,24 +83,21 @@ test('a member that has lost the beginning of its journal is repaired before any
   cluster.run(500)
 
   // Spoil every block of the first segment. `spoil` returns false beyond the file's end.
+  const blockBytes = 4096
   let offset = 0
-  while (disk.spoil('journal-0000000001', offset)) offset += 4096
-  cluster.kill('d')
-  cluster.start('d')
+  while (disk.spoil('journal-0000000001', offset)) offset += blockBytes
+  restart(cluster, 'd')
 
-  expect(cluster.run(1000, () => cluster.member('d')?.status.repairing === true)).toBe(true)
-  expect(cluster.run(20_000, () => cluster.member('d')?.status.repairing === false)).toBe(true)
+  expectRepair(cluster, 'd')
   expect(cluster.present('a').status.snapshot).toBe(undefined)
   expect(cluster.read('d')).toHaveLength(puts)
 })
 
 test('a member is repaired in an idle cluster whose voters have changed since its last snapshot', () => {
-  const cluster = new TallyCluster({
-    engine: 'pbft',
+  const cluster = startPbftCluster({
     nodes: ['a', 'b', 'c', 'd', 'e'],
-    pbft: { snapshotInterval: 100_000 },
+    pbft: noPeriodicSnapshots,
   })
-  cluster.startAll()
   // The others consent to the removal of e, each in its own metadata.
   const contact = writeConsent({ type: 'remove', id: 'e' })
   for (const id of 'abcd') cluster.change(id, { type: 'update', id, contact })
@@ -96,10 +105,8 @@ test('a member is repaired in an idle cluster whose voters have changed since it
   cluster.run(500)
 
   damageSnapshot(cluster.node('d').disk, cluster)
-  cluster.kill('d')
-  cluster.start('d')
+  restart(cluster, 'd')
 
-  expect(cluster.run(1000, () => cluster.member('d')?.status.repairing === true)).toBe(true)
-  expect(cluster.run(20_000, () => cluster.member('d')?.status.repairing === false)).toBe(true)
+  expectRepair(cluster, 'd')
   expect(cluster.present('d').status.membership.voters).toEqual(['a', 'b', 'c', 'd'])
 })

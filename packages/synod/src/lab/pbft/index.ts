@@ -8,7 +8,8 @@ import { explorablePbft } from './pbft-model.ts'
 import { pbftJudgedBy } from './pbft-subject.ts'
 
 export { attacks, type Attack } from './attacks.ts'
-export { pbftJudgedBy, type PbftSettings } from './pbft-subject.ts'
+export { pbftJudgedBy } from './pbft-subject.ts'
+export type { PbftSettings } from './settings.ts'
 export { LyingPbft } from './simulated-pbft.ts'
 
 /**

@@ -17,13 +17,13 @@ const goals = [
 ]
 
 /** Leaves out the faults that are aimed at particular moments. The seeds below were chosen for their other faults. */
-const unaimed = { without: ['strikes'] } as const
+const withoutAimedFaults = { without: ['strikes'] } as const
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const unreached = new Set(goals)
 
   for (let seed = 1; seed <= 30; seed++) {
-    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000, ...unaimed }))
+    const run = simulate(pbftSubject, drawPlan(pbftSubject, seed, { duration: 3000, ...withoutAimedFaults }))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) unreached.delete(situation)
   }
@@ -40,7 +40,7 @@ test('a replica that runs twice under one identity is harmless', () => {
 })
 
 test('a member can be added before the initial members have connected', () => {
-  const plan = drawPlan(pbftSubject, 1_331_000_344, unaimed)
+  const plan = drawPlan(pbftSubject, 1_331_000_344, withoutAimedFaults)
   const early = { ...plan, duration: 3000, patience: 0 }
 
   // The seed's first admin operation must still be the addition.
@@ -49,7 +49,7 @@ test('a member can be added before the initial members have connected', () => {
 })
 
 test('progress is not required of initial members that have not connected', () => {
-  const plan = drawPlan(pbftSubject, 1_660_180_028, unaimed)
+  const plan = drawPlan(pbftSubject, 1_660_180_028, withoutAimedFaults)
   // The disk of d is full from the start.
   const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
 
@@ -61,11 +61,11 @@ test('progress is not required of initial members that have not connected', () =
 })
 
 test('progress is not required of a learner that is removed after the faults end', () => {
-  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189, unaimed)).violation).toBe(undefined)
+  expect(simulate(pbftSubject, drawPlan(pbftSubject, 1_311_000_189, withoutAimedFaults)).violation).toBe(undefined)
 })
 
 test('a damaged member fetches 700 decisions, one per message, within the fixed time limit', () => {
-  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421, unaimed))
+  const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421, withoutAimedFaults))
 
   expect(violation).toBe(undefined)
   expect(progress?.took).toBeLessThan(40_000)

@@ -1,5 +1,5 @@
 import { memberPbftOptions, pbftEngine } from '../../assembly/index.ts'
-import { choose, overlay, present, type NodeId, type RandomState } from '../../core/index.ts'
+import { overlay, type NodeId } from '../../core/index.ts'
 import { defaultMemberOptions } from '../../member/index.ts'
 import {
   pbftInvariants,
@@ -10,27 +10,22 @@ import {
 } from '../../protocols/pbft/index.ts'
 import { declareCheck, VirtualSignatures, type Check, type Plan, type Subject } from '../../simulator/index.ts'
 import type { HistoryJudge } from '../log-engine/checks/judge-history.ts'
-import { memberSettings, withHostOptions } from '../log-engine/store/member-settings.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { StoreRun } from '../log-engine/store/store-run.ts'
 import { drawOperation, pace } from '../log-engine/store/store-workload.ts'
-import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../log-engine/tested-engine.ts'
-import { attacks, liarsMax, type Attack } from './attacks.ts'
+import type { ObservedEngine, StoreMember, TestedEngine } from '../log-engine/tested-engine.ts'
+import { liarsMax } from './attacks.ts'
 import { BlameCheck, blameCheckName } from './blame-check.ts'
-import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
+import { pbftAdministration } from './administration.ts'
+import { ConsentRun } from './consent-run.ts'
+import { newestOf } from './member-changes.ts'
 import { ObservedPbft } from './observed-pbft.ts'
 import { reportCoversCommits } from './read-invariants.ts'
+import { drawSettings, type PbftSettings } from './settings.ts'
 import { pbftSituations } from './situations.ts'
 
 // PBFT as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it. PBFT tolerates
 // f faulty replicas, here called "liars", out of 3f + 1.
-
-/** The randomly generated settings for PBFT and its members, which are stored in the plan. */
-export interface PbftSettings extends StoreSettings {
-  readonly pbft: Partial<PbftOptions>
-  /** The faulty replicas and their attacks. More than f of them can violate the guarantees. */
-  readonly liars: Readonly<Record<NodeId, Attack>>
-}
 
 /**
  * Returns the engine with its invariants and coverage goals (`situations`), for one run.
@@ -149,52 +144,4 @@ export function pbftJudgedBy(
         : new ConsentRun(tested, plan, stage, judge, ExtraClients, honestReplicas)
     },
   }
-}
-
-/**
- * In the attack `withhold`, a faulty member sends requests of its own, and keeps most of them from the primary. No
- * other attack acts as a client throughout a run, so this one is drawn more often.
- */
-const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
-
-function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
-  const drawOneOf = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
-  const checkpointInterval = drawOneOf([1, 2, 5, 16])
-
-  // Up to f consecutive nodes are faulty.
-  const liarCount = choose(stream, liarsMax(nodes) + 1)
-  const first = choose(stream, nodes.length)
-  const liars: Record<NodeId, Attack> = {}
-  for (let i = 0; i < liarCount; i++) {
-    const id = present(nodes[(first + i) % nodes.length], 'the index is within the nodes')
-    liars[id] = drawOneOf(weightedAttacks)
-  }
-
-  const snapshotInterval = drawOneOf([10, 40, 200, 100_000])
-  const drawn = {
-    pbft: {
-      checkpointInterval,
-      window: checkpointInterval * drawOneOf([2, 3, 4]),
-      viewChangeTimeout: pace / 2,
-      viewChangeTimeoutMax: 4 * pace,
-      statusInterval: pace / 10,
-      commitDelay: drawOneOf([0, 5, pace / 20]),
-      maxMessageBytes: drawOneOf([64, 1024, 65_536]),
-      snapshotInterval,
-      snapshotBytes: drawOneOf([4096, 1024 * 1024]),
-    },
-    member: memberSettings({
-      electionTimeoutMin: pace,
-      entries: snapshotInterval,
-      keepEntries: drawOneOf([5, 20, 1000]),
-      segmentBytes: drawOneOf([2, 4, 16]) * 64 * 1024,
-      chunkBytes: drawOneOf([256, 1024, 65_536]),
-    }),
-    liars,
-  }
-  // A tenth of the runs have the extra clients.
-  const extraClients = choose(stream, 10) === 0 ? { watchesAndLocks: true } : {}
-  // The server and the library set a few of a member's options differently, so those are drawn too.
-  const member = withHostOptions(stream, drawn.member, { isByzantine: true })
-  return { ...drawn, ...extraClients, member }
 }

@@ -7,7 +7,8 @@ import {
   type PbftOptions,
   type Proposal,
 } from '../../protocols/pbft/index.ts'
-import { agreedTo, distorted, type Attack, type Attacker } from './attacks.ts'
+import { agreedTo, distorted, type Attack } from './attacks.ts'
+import type { Attacker } from './forgery/attacker.ts'
 import { Twin } from './twins.ts'
 
 /**

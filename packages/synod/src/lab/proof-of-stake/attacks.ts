@@ -99,18 +99,18 @@ export function rewritePast({ checkpoint }: { readonly checkpoint: boolean }): b
   // all eight epochs, so a limit of four makes it wait, and a limit of eight does not.
   const rules = { absenceMax: checkpoint ? 4 : epochs }
   const newNode = new StakeWorld(validators, { nodes: ['new'], signatures, rules, slot: real.slot })
-  const { state: truth } = real.node('a')
+  const { state: realState } = real.node('a')
   const deceive = (): void => deliver(newNode, 'new', chainOf(forged.node('b').state))
 
   // The attacker comes first, and tries again after the operator has named the real checkpoint. Without the defense,
   // the node is not waiting for a checkpoint, and ignores `trust`.
   deceive()
-  newNode.ask('new', (node) => void node.trust(truth.finalized))
+  newNode.ask('new', (node) => void node.trust(realState.finalized))
   deceive()
-  deliver(newNode, 'new', chainOf(truth))
+  deliver(newNode, 'new', chainOf(realState))
   newNode.pass(1)
 
-  return haveConflictingFinality(newNode.node('new').state, truth)
+  return haveConflictingFinality(newNode.node('new').state, realState)
 }
 
 export interface Leak {

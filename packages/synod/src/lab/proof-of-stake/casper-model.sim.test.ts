@@ -10,18 +10,18 @@ import { casperLinks, explorableCasper, finalBranches, isSlashable } from './cas
 
 describe('Casper FFG in every order of votes', () => {
   /** Leaves out 'a checkpoint is final', which is no violation but a state that the search looks for. */
-  const violatedProperties = (participants: number, liars: number): string[] =>
-    search(explorableCasper.space({ participants, liars }))
+  const violatedProperties = (bounds: Readonly<Record<'participants' | 'liars', number>>): string[] =>
+    search(explorableCasper.space(bounds))
       .findings.map(({ property }) => property)
       .filter((property) => property !== 'a checkpoint is final')
 
   test('honest validators cannot finalize conflicting branches', () => {
-    expect(violatedProperties(3, /* liars */ 0)).toEqual([])
+    expect(violatedProperties({ participants: 3, liars: 0 })).toEqual([])
   })
 
   test('a Byzantine third can finalize conflicting branches, but is then slashable', () => {
     // 'accountable safety' still holds.
-    expect(violatedProperties(3, /* liars */ 1)).toEqual(['one branch is final'])
+    expect(violatedProperties({ participants: 3, liars: 1 })).toEqual(['one branch is final'])
   })
 })
 

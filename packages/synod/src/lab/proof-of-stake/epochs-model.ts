@@ -1,46 +1,19 @@
-// A model of proof of stake's voting and finality rules, for `synod explore`. Two branches compete, and the model
-// checker tries every way in which the validators can divide their votes between them.
-//
-// An epoch has two slots here, and its first block is the checkpoint that validators vote for. Each block is applied
-// both to the protocol's rules and to an independent "reference" implementation of them, and the results are compared.
-
-import type { TreeEntry } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
 import {
-  branchAfter,
-  branchIn,
   defaultProofOfStakeOptions,
-  firstBranch,
-  genesisOf,
   voteFor,
-  type Block,
-  type Branch,
   type ProofOfStakeOptions,
   type Vote,
 } from '../../protocols/proof-of-stake/index.ts'
-import {
-  contradict,
-  differenceOf,
-  referenceAfter,
-  referenceGenesis,
-  referenceIn,
-  type ReferenceBranch,
-} from './reference-branch.ts'
+import { addBlock, firstSide, type Side } from './model-side.ts'
+import { contradict } from './reference-branch.ts'
 
-/**
- * One of the two competing branches, named `a` and `b`. Its block IDs are its name followed by the slot. The protocol's
- * type `Branch` is not a list of blocks, but the state that they lead to: stakes, checkpoints and counted votes.
- */
-interface Side {
-  readonly name: string
-  /** The newest block, together with the `Branch` state that the protocol's rules compute for it. */
-  readonly head: TreeEntry<Block, Branch>
-  /** The same state, as the reference computes it. */
-  readonly reference: ReferenceBranch
-  /** How the protocol's rules have differed from the reference, if they have. */
-  readonly mistake: string | undefined
-}
+// A model of proof of stake's voting and finality rules, for `synod explore`. Two branches compete, and the model
+// checker tries every way in which the validators can divide their votes between them.
+//
+// An epoch has two slots here, and its first block is the checkpoint that validators vote for. Each branch is a `Side`,
+// to which `addBlock` applies both the protocol's rules and an independent implementation of them.
 
 /** The whole state of the model. The model checker keeps it as shared state, and has no processes or messages. */
 interface World {
@@ -62,7 +35,7 @@ export interface EpochBounds {
   readonly epochs: number
 }
 
-/** The rules that this model runs do not verify signatures, so all votes have this empty one. */
+/** The model's rules do not verify signatures, so all votes have this empty one. */
 const signature = new Uint8Array()
 
 /**
@@ -158,42 +131,6 @@ function afterEpoch(world: World, choices: EpochChoices, options: ProofOfStakeOp
     return addBlock(middle, isLate ? votes : [], options)
   })
   return { sides, epoch: epoch + 1, lastVotes, offended }
-}
-
-/** A branch at the first block of epoch 1. */
-function firstSide(name: string, options: ProofOfStakeOptions): Side {
-  const block = { ...genesisOf(options), id: 'genesis', parent: '' }
-  const head = { ...firstBranch(block.id, options), block, height: 0, arrival: 0 }
-  const root = { name, head, reference: referenceGenesis(block.id, options), mistake: undefined }
-  const inSlotOne = addBlock(root, [], options)
-  return addBlock(inSlotOne, [], options)
-}
-
-/** Adds a block with these votes in the next slot. */
-function addBlock(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
-  const { name, head } = side
-  const slot = head.block.slot + 1
-  // The block is a copy of its parent, in a new position. The next block will be a copy of this one in turn, and must
-  // not inherit its votes. So the head keeps the version without votes.
-  const withoutVotes = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }
-  const block = { ...withoutVotes, votes }
-
-  // Compute the state after the block in both ways.
-  const branch = branchAfter(head, block, options)
-  const reference = referenceAfter(side.reference, block, options)
-
-  // The reference returns a string if the block breaks a rule, and the protocol returns undefined.
-  if (typeof reference === 'string') return { ...side, mistake: `block ${block.id} is invalid: ${reference}` }
-  if (branch === undefined) return { ...side, mistake: `block ${block.id} is valid, but was rejected` }
-
-  // Also compare the states that the next epoch would begin with if no further block came, which `branchIn` and
-  // `referenceIn` compute. Otherwise the late votes of the model's last epoch would never be counted.
-  const nextEpoch = reference.epoch + 1
-  const difference =
-    differenceOf(branch, reference) ??
-    differenceOf(branchIn(nextEpoch, branch, block.id, options), referenceIn(nextEpoch, reference, options))
-  const mistake = side.mistake ?? (difference === undefined ? undefined : `branch ${name} ${difference}`)
-  return { name, head: { ...branch, block: withoutVotes, height: slot, arrival: slot }, reference, mistake }
 }
 
 /** The model for `synod explore`. */

@@ -52,46 +52,57 @@ function chainOf({ state, chain }: SimulatedValidator): Block[] {
   return state.applied.map(({ id }) => present(chain.tree.get(id), 'the tree has the chain').block)
 }
 
-/** The cost of each way to reach this many slots. The two validators are cut apart for two slots in every twelve. */
-function costsOf(validators: readonly NodeId[], slots: number): Record<string, number> {
-  const world = worldOf(validators)
-  const running = new Meter()
-  for (const node of world.nodes) running.watchTree(node)
+/** Runs this many slots. The two validators are partitioned for two slots in every twelve. */
+function costOfRunning(world: StakeWorld, slots: number): number {
+  const meter = new Meter()
+  for (const node of world.nodes) meter.watchTree(node)
   for (let slot = 0; slot < slots; slot += 12) {
     world.partition(['a'], ['b'])
     world.pass(2)
     world.heal()
     world.pass(10)
   }
-  const a = world.node('a')
-  const costs = { running: running.reads }
+  return meter.reads
+}
 
-  // A node that restores a's disk.
-  const restart = new Meter()
+/** Starts a node from a's disk. */
+function costOfRestart(world: StakeWorld): number {
+  const a = world.node('a')
+  const meter = new Meter()
   const restarted = new SimulatedValidator(a.env, [], world.rules)
-  restart.watchTree(restarted)
-  for (const record of world.disk('a')) restarted.restore(restart.watchRecord(record))
+  meter.watchTree(restarted)
+  for (const record of world.disk('a')) restarted.restore(meter.watchRecord(record))
   restarted.start()
   expect(restarted.chain.head).toBe(a.chain.head)
+  return meter.reads
+}
 
-  // A new node that receives a's chain. It abstains, which means that it signs no blocks or votes of its own.
-  const catchUp = new Meter()
+/** Gives a's chain to a new node. That node abstains, which means that it signs no blocks or votes of its own. */
+function costOfCatchUp(world: StakeWorld): number {
+  const a = world.node('a')
+  const meter = new Meter()
   const empty = new SimulatedValidator(a.env, [], world.rules)
   empty.abstain()
-  catchUp.watchTree(empty)
+  meter.watchTree(empty)
   empty.start()
   for (const block of chainOf(a)) empty.take(block)
   expect(empty.chain.head).toBe(a.chain.head)
+  return meter.reads
+}
 
-  return { ...costs, restart: restart.reads, catchUp: catchUp.reads }
+/** The cost of each way to reach a chain of this many slots. */
+function costsOf(validators: readonly NodeId[], slots: number): Record<'running' | 'restart' | 'catchUp', number> {
+  const world = worldOf(validators)
+  const running = costOfRunning(world, slots)
+  return { running, restart: costOfRestart(world), catchUp: costOfCatchUp(world) }
 }
 
 test.each(chains)('the cost of running, restart and catch-up is linear $name', ({ validators }) => {
   const small = costsOf(validators, shortRunSlots)
   const large = costsOf(validators, 10 * shortRunSlots)
 
-  for (const [name, cost] of Object.entries(large))
-    expect(cost / (small[name] ?? 0), name).toBeLessThanOrEqual(growthMax)
+  for (const way of ['running', 'restart', 'catchUp'] as const)
+    expect(large[way] / small[way], way).toBeLessThanOrEqual(growthMax)
 })
 
 test('the cost of receiving a long rival branch is linear', () => {

@@ -1,5 +1,5 @@
 import type { BlockId, Checkpoint, TreeEntry } from '../../chain/index.ts'
-import { encodeUtf8, present, sha256, type NodeId } from '../../core/index.ts'
+import { present } from '../../core/index.ts'
 import type { Block, Branch, ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
 import {
   justifiedOf,
@@ -9,6 +9,7 @@ import {
   textOf,
   type ReferenceBranch,
 } from './reference-branch.ts'
+import { leaderAt } from './reference-leader.ts'
 
 type Entry = TreeEntry<Block, Branch>
 
@@ -50,29 +51,12 @@ export class ReferenceTree {
     if (id === state.ledger.chain) return referenceGenesis(id, options)
 
     const { block } = entryIn(state, id)
-    if (block.producer !== this.leaderAt(block.slot, state.ledger.chain)) return 'its producer is not the leader'
+    if (block.producer !== leaderAt(block.slot, state.ledger.chain, options)) return 'its producer is not the leader'
     if (block.slot <= entryIn(state, block.parent).block.slot) return 'its slot is not after that of its parent'
     if (block.payments.length > options.paymentsMax) return 'it has too many payments'
 
     const parent = this.branchOf(state, block.parent)
     return typeof parent === 'string' ? parent : referenceAfter(parent, block, options)
-  }
-
-  /**
-   * The leader is chosen by a lottery, in which the hash of the slot draws a ticket. Validators hold one ticket for
-   * each unit of their initial stake, in the order of their names.
-   */
-  private leaderAt(slot: number, chain: BlockId): NodeId | undefined {
-    const { stakes } = this.options.genesis
-    const total = Object.values(stakes).reduce((sum, stake) => sum + stake, 0)
-    const ticket = drawTicket(chain, slot, total)
-
-    let ticketsSoFar = 0
-    for (const id of Object.keys(stakes).toSorted()) {
-      ticketsSoFar += stakes[id] ?? 0
-      if (ticket < ticketsSoFar) return id
-    }
-    return undefined
   }
 
   /** The block's branch as it would be in a later epoch, if no further block were added. */
@@ -168,24 +152,6 @@ export class ReferenceTree {
       add(state.timely.root, (total / this.options.slotsPerEpoch) * this.options.boost)
     return weights
   }
-}
-
-/** Derives a number below `total` from the hash of a slot, such that all numbers are equally likely. */
-function drawTicket(chain: BlockId, slot: number, total: number): number {
-  // A draw normally has 48 bits, the first 12 hex digits of the hash. For a larger total, it has 53 bits.
-  const needsMoreBits = total > 2 ** 48
-  const range = needsMoreBits ? 2 ** 53 : 2 ** 48
-  // A draw beyond the last multiple of the total would favor the low tickets, so it is repeated.
-  const fairLimit = Math.floor(range / total) * total
-
-  let draw = Infinity
-  for (let attempt = 0; draw >= fairLimit; attempt++) {
-    const digest = sha256(encodeUtf8(`${chain} ${slot} ${attempt}`))
-    draw = Number(`0x${digest.slice(0, 12)}`)
-    // Append five bits (2⁵ = 32) from the next byte of the hash.
-    if (needsMoreBits) draw = 32 * draw + (Number(`0x${digest.slice(12, 14)}`) % 32)
-  }
-  return draw % total
 }
 
 /** Maps `ancestor` and each of its descendants to their children. Parents come before their children in the map. */

@@ -4,7 +4,7 @@
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import { defaultProofOfStakeOptions, type ProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
 import { pick, type Json } from '../../simulator/index.ts'
-import { liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
+import { liarsOf, type LiarSettings } from '../chains/chain-description.ts'
 
 /** What a Byzantine validator does. */
 export type Attack = 'equivocate' | 'forge' | 'surround'
@@ -72,10 +72,11 @@ function drawStakes(stream: RandomState, count: number): number[] {
   const unit = pick(stream, [1000, 32_000_000_000, 10 ** 14])
   const weightMax = pick(stream, [1, 2, 3])
   const extraMax = pick(stream, [0, 0, 1])
-  const stakes = Array.from(
-    { length: count },
-    () => unit * (1 + choose(stream, weightMax)) + choose(stream, extraMax + 1),
-  )
+  const stakes = Array.from({ length: count }, () => {
+    const weight = 1 + choose(stream, weightMax)
+    const extraCoins = choose(stream, extraMax + 1)
+    return unit * weight + extraCoins
+  })
 
   // The first validators are the Byzantine ones, so small stakes there let more of them stay below a third.
   stakes.sort((a, b) => a - b)

@@ -57,8 +57,7 @@ export function brokenByContent(
   // The block's target must be the exact one, rounded down to the three highest bytes, because `bits` holds no more.
   const exact = exactTarget(parent, tree, options)
   const roundingError = exact - decodeTarget(bits)
-  const lowestKeptByte = 256n ** BigInt((bits >>> 24) - 3)
-  return roundingError >= 0n && roundingError < lowestKeptByte ? undefined : 'has the wrong target'
+  return roundingError >= 0n && roundingError < unitOf(bits) ? undefined : 'has the wrong target'
 }
 
 /** The target for a child of `parent`, before it is rounded. */
@@ -94,5 +93,11 @@ function timesOf(newest: Entry, tree: Tree, count: number): number[] {
 
 /** The highest byte of `bits` is the target's length in bytes, and the other three are its leading bytes. */
 function decodeTarget(bits: number): bigint {
-  return BigInt(bits & 0xff_ffff) * 256n ** BigInt((bits >>> 24) - 3)
+  return BigInt(bits & 0xff_ffff) * unitOf(bits)
+}
+
+/** The place value of the lowest of the target's three leading bytes. */
+function unitOf(bits: number): bigint {
+  const targetBytes = bits >>> 24
+  return 256n ** BigInt(targetBytes - 3)
 }

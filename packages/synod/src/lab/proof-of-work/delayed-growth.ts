@@ -36,7 +36,8 @@ export function* delayedGrowth(
 
   for (let found = 1; ; found++) {
     // Advance to the next block. The time between two blocks is exponentially distributed.
-    now -= ln(1 - random(stream)) / blocksPerDelay
+    const timeToNextBlock = -ln(1 - random(stream)) / blocksPerDelay
+    now += timeToNextBlock
 
     // Deliver the blocks that have arrived by now. `mostWork` returns the block with the longer chain.
     while (inFlight[0] !== undefined && inFlight[0].arrives <= now) {

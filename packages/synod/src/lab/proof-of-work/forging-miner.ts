@@ -57,8 +57,7 @@ export class ForgingMiner extends SimulatedMiner {
     const head = present(chain.tree.get(chain.head), 'the head is in the tree')
     const target = present(targetOf(valid.bits), 'a candidate has a target')
     const { balance, sequence } = chain.ledger.account(env.self)
-    /** Returns the flaw of a block whose only payment has this change. */
-    const paying = (change: Partial<PaymentOrder>) => () => ({ payments: [this.payment(change)] })
+    const onlyPayment = (change: Partial<PaymentOrder>): Partial<BlockContent> => ({ payments: [this.payment(change)] })
     // If the limit on payments is high, a block that exceeds it would only slow down the run. In that case the entry
     // for "too many payments" below adds none, and its block is simply valid.
     const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
@@ -76,11 +75,11 @@ export class ForgingMiner extends SimulatedMiner {
       () => ({ payments: [{ ...this.payment({}), signature: new Uint8Array() }] }),
       () => ({ payments: [this.payment({}), this.payment({})] }),
       // A payment that overdraws the account, is empty, skips a number, has expired, or is meant for another chain.
-      paying({ amount: balance + 1 }),
-      paying({ amount: 0 }),
-      paying({ sequence: sequence + 2 }),
-      paying({ expiry: head.height }),
-      paying({ chain: 'another chain' }),
+      () => onlyPayment({ amount: balance + 1 }),
+      () => onlyPayment({ amount: 0 }),
+      () => onlyPayment({ sequence: sequence + 2 }),
+      () => onlyPayment({ expiry: head.height }),
+      () => onlyPayment({ chain: 'another chain' }),
     ]
   }
 

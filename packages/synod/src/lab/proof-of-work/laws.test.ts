@@ -14,13 +14,13 @@ import { selfishRound } from './selfish-miner.ts'
 
 describe("the double-spend rate matches the exact formula, not Nakamoto's approximation in §11", () => {
   // The attacker must overtake the honest chain (`get-ahead`), or only match it if it has mined one block in advance.
-  const cases: [number, number, DoubleSpend][] = [
-    [0.3, 2, 'get-ahead'],
-    [0.3, 2, 'one-block-in-advance'],
-    [0.1, 1, 'get-ahead'],
-    [0.4, 6, 'one-block-in-advance'],
+  const cases: { share: number; confirmations: number; attack: DoubleSpend }[] = [
+    { share: 0.3, confirmations: 2, attack: 'get-ahead' },
+    { share: 0.3, confirmations: 2, attack: 'one-block-in-advance' },
+    { share: 0.1, confirmations: 1, attack: 'get-ahead' },
+    { share: 0.4, confirmations: 6, attack: 'one-block-in-advance' },
   ]
-  test.each(cases)('share %d, %d confirmations, %s', (share, confirmations, attack) => {
+  test.each(cases)('share $share, $confirmations confirmations, $attack', ({ share, confirmations, attack }) => {
     const stream = seeded(1)
     const attempt = { share, confirmations, attack }
 
@@ -35,43 +35,55 @@ describe("the double-spend rate matches the exact formula, not Nakamoto's approx
 // A selfish miner withholds its blocks. `followed` is the fraction of honest miners that build on its block in a tie.
 // Its revenue is its fraction of the chain's blocks. Each round adds `all` blocks, of which `own` are the miner's.
 test.each([
-  [0.3, 0],
-  [0.4, 0.5],
-  [0.35, 1],
-])('pitfall M20: a selfish miner with %d of the work, followed by %d of the others', (share, followed) => {
-  const stream = seeded(1)
+  { share: 0.3, followed: 0 },
+  { share: 0.4, followed: 0.5 },
+  { share: 0.35, followed: 1 },
+])(
+  'pitfall M20: a selfish miner with $share of the work, followed by $followed of the others',
+  ({ share, followed }) => {
+    const stream = seeded(1)
 
-  const rounds = Array.from({ length: 2000 }, () => selfishRound({ share, followed }, stream))
+    const rounds = Array.from({ length: 2000 }, () => selfishRound({ share, followed }, stream))
 
-  // The revenue is a ratio of two means, so its margin comes from each round's deviation from that ratio.
-  const blocksPerRound = mean(rounds.map(({ all }) => all)).average
-  const revenue = mean(rounds.map(({ own }) => own)).average / blocksPerRound
-  const { margin } = mean(rounds.map(({ own, all }) => (own - revenue * all) / blocksPerRound))
-  expect(Math.abs(revenue - selfishRevenue(share, followed))).toBeLessThan(margin)
-  expect(margin).toBeLessThan(0.08)
-})
+    // The revenue is a ratio of two means, so its margin comes from each round's deviation from that ratio.
+    const blocksPerRound = mean(rounds.map(({ all }) => all)).average
+    const revenue = mean(rounds.map(({ own }) => own)).average / blocksPerRound
+    const { margin } = mean(rounds.map(({ own, all }) => (own - revenue * all) / blocksPerRound))
+    expect(Math.abs(revenue - selfishRevenue(share, followed))).toBeLessThan(margin)
+    expect(margin).toBeLessThan(0.08)
+  },
+)
 
 test('pitfall M21: no depth protects a payment from a miner with most of the work', () => {
   const stream = seeded(1)
-  const succeeded = (share: number): number => {
+  const successesIn50Races = (share: number): number => {
     const attempt = { share, confirmations: 50, attack: 'get-ahead' } as const
     return Array.from({ length: 50 }, () => doubleSpendSucceeds(attempt, stream)).filter(Boolean).length
   }
 
-  expect(succeeded(0.3)).toBe(0)
-  expect(succeeded(0.6)).toBe(50)
+  expect(successesIn50Races(0.3)).toBe(0)
+  expect(successesIn50Races(0.6)).toBe(50)
 })
 
 test('the chain grows by 1/(1 + blocks per delay) with many miners, and faster with four', () => {
   // The fraction of the mined blocks that extend the chain, if half a block is found per propagation delay.
   const growth = (miners: number): { average: number; margin: number } => {
+    // This yields the chain's height after each block that is found.
     const heights = delayedGrowth({ blocksPerDelay: 0.5, miners }, seeded(1))
-    // Sample the chain's height after every hundredth block that is found.
-    const samples = Array.from({ length: 41 }, () => {
-      for (let i = 1; i < 100; i++) heights.next()
+    const blocksPerSample = 100
+    const heightAfterNextSample = (): number => {
+      for (let i = 1; i < blocksPerSample; i++) heights.next()
       return heights.next().value
-    })
-    return mean(samples.slice(1).map((height, i) => (height - (samples[i] ?? 0)) / 100))
+    }
+
+    const fractions: number[] = []
+    let previous = heightAfterNextSample()
+    for (let sample = 0; sample < 40; sample++) {
+      const height = heightAfterNextSample()
+      fractions.push((height - previous) / blocksPerSample)
+      previous = height
+    }
+    return mean(fractions)
   }
 
   const many = growth(100_000)

@@ -5,7 +5,7 @@ import { revealsWithheld, blocksToPublish, type SelfishState } from './selfish-s
 // which blocks the miner publishes.
 
 /** Miner a has `own` blocks, of which the first `shown` are public. Miner b has `others` blocks. */
-function race(own: number, others: number, shown = 0): SelfishState {
+function race({ own, others, shown = 0 }: { own: number; others: number; shown?: number }): SelfishState {
   const branch = (producer: string, length: number): [string, object][] =>
     Array.from({ length }, (_, i) => {
       const block = { id: `${producer}${i + 1}`, parent: i === 0 ? 'first' : `${producer}${i}`, producer }
@@ -21,21 +21,48 @@ function race(own: number, others: number, shown = 0): SelfishState {
   } as unknown as SelfishState
 }
 
-// Each case has a title, the state, whether the attacker has found the latest block, and the blocks that it publishes.
+// a is the selfish miner. `latestBy` is the miner that has found the latest block.
 test.each([
-  ['withholds its first block', race(1, 0), true, []],
-  ['withholds its second block', race(2, 0), true, []],
-  ['publishes its block when the others have found one too', race(1, 1), false, ['a1']],
-  ['publishes a block that breaks a tie', race(2, 1, 1), true, ['a2']],
-  ['publishes both blocks when the others find their first', race(2, 1), false, ['a1', 'a2']],
-  ['publishes one of three blocks when the others find their first', race(3, 1), false, ['a1']],
-  ['publishes all blocks when its lead shrinks to one', race(3, 2, 1), false, ['a2', 'a3']],
-])('a selfish miner %s', (_, state, isOwn, published) => {
-  expect(blocksToPublish(state, 'a', isOwn).map(({ id }) => id)).toEqual(published)
+  { what: 'withholds its first block', state: race({ own: 1, others: 0 }), latestBy: 'a', published: [] },
+  { what: 'withholds its second block', state: race({ own: 2, others: 0 }), latestBy: 'a', published: [] },
+  {
+    what: 'publishes its block when the others have found one too',
+    state: race({ own: 1, others: 1 }),
+    latestBy: 'b',
+    published: ['a1'],
+  },
+  {
+    what: 'publishes a block that breaks a tie',
+    state: race({ own: 2, others: 1, shown: 1 }),
+    latestBy: 'a',
+    published: ['a2'],
+  },
+  {
+    what: 'publishes both blocks when the others find their first',
+    state: race({ own: 2, others: 1 }),
+    latestBy: 'b',
+    published: ['a1', 'a2'],
+  },
+  {
+    what: 'publishes one of three blocks when the others find their first',
+    state: race({ own: 3, others: 1 }),
+    latestBy: 'b',
+    published: ['a1'],
+  },
+  {
+    what: 'publishes all blocks when its lead shrinks to one',
+    state: race({ own: 3, others: 2, shown: 1 }),
+    latestBy: 'b',
+    published: ['a2', 'a3'],
+  },
+])('a selfish miner $what', ({ state, latestBy, published }) => {
+  const isLatestOwn = latestBy === 'a'
+
+  expect(blocksToPublish(state, 'a', isLatestOwn).map(({ id }) => id)).toEqual(published)
 })
 
 test('a message that would reveal a withheld block is detected', () => {
-  const state = race(2, 0, 1)
+  const state = race({ own: 2, others: 0, shown: 1 })
 
   expect(revealsWithheld({ type: 'head', id: 'a1' }, state, 'a')).toBe(false)
   expect(revealsWithheld({ type: 'head', id: 'a2' }, state, 'a')).toBe(true)

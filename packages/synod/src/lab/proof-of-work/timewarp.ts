@@ -34,7 +34,7 @@ export function timewarp({ periods, timedFrom }: Timewarp): number {
   const rules = { period, blockInterval, aheadMax, timedFrom, genesis: { ...genesis, bits: 0x2000_ffff } }
   const intervalSeconds = blockInterval / 1000
 
-  const first = blockAt(0, 0, firstBits)
+  const first = blockAt({ height: 0, time: 0, bits: firstBits })
   const state: BlockTreeState<Block, Branch> = initialTree(first, { work: 0n })
   // There is only one branch, so its work does not matter.
   const tree = new BlockTree<Block, Branch>(() => state, { orphansMax: 0, derive: () => ({ work: 0n }) })
@@ -44,7 +44,8 @@ export function timewarp({ periods, timedFrom }: Timewarp): number {
     const isLast = (height + 1) % period === 0
     // A timestamp must be later than the median of the preceding ones.
     const time = isLast ? height * intervalSeconds : medianTime(head, tree) + 1
-    const [next] = tree.add(blockAt(height, time, nextBits(head, tree, rules)))
+    const bits = nextBits(head, tree, rules)
+    const [next] = tree.add(blockAt({ height, time, bits }))
     head = present(next, 'the tree must accept the block')
   }
 
@@ -55,6 +56,6 @@ export function timewarp({ periods, timedFrom }: Timewarp): number {
 }
 
 /** Creates a block without proof of work, which this attack does not check. */
-function blockAt(height: number, time: number, bits: number): Block {
+function blockAt({ height, time, bits }: Readonly<Record<'height' | 'time' | 'bits', number>>): Block {
   return { id: String(height), parent: String(height - 1), time, bits, producer: '', payments: [], nonce: 0 }
 }

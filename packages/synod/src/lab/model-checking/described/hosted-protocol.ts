@@ -1,16 +1,9 @@
-import {
-  assert,
-  AssertionFailed,
-  isInstance,
-  isPlainObject,
-  messageOf,
-  notPromise,
-  overlay,
-} from '../../../core/index.ts'
+import { assert, AssertionFailed, messageOf, notPromise, overlay } from '../../../core/index.ts'
 import type { NodeId, Protocol, TimerName } from '../../../core/index.ts'
 import { copy } from '../../../explorer/index.ts'
 import { callInput, checkRequestId } from '../../../simulator/index.ts'
 import type { Input, ParticipantEnvironment, Responds } from '../../../simulator/index.ts'
+import { checkPlain, NotExplorable, otherFields } from './plain-state.ts'
 
 type UserProtocol = Protocol<unknown, unknown, unknown>
 type UserEnvironment = ParticipantEnvironment<unknown, unknown> & Responds
@@ -21,11 +14,6 @@ export interface HostEnvironment extends UserEnvironment {
   started(): void
   /** Records that a client has given the node an input, and whether the node accepted it. */
   asked(input: Input, isAccepted: boolean): void
-}
-
-/** A protocol does something that the model checker cannot represent. This is not a violation. */
-export class NotExplorable extends Error {
-  override readonly name = 'NotExplorable'
 }
 
 /**
@@ -75,18 +63,16 @@ export class HostedProtocol implements UserProtocol {
     this.env = env
 
     // The protocol gets an environment in which some methods are replaced, to check or to intercept what it does.
-    const sender =
-      (method: 'send' | 'sendAhead') =>
-      (to: NodeId, message: unknown, deferrable = false) => {
-        checkPlain(message, 'message')
-        this.hasSent = true
-        if (to === env.self && !lateDisk) this.messagesToSelf.push(copy(message))
-        else env[method](to, copy(message), deferrable)
-      }
+    const interceptSend = (method: 'send' | 'sendAhead', to: NodeId, message: unknown, deferrable = false): void => {
+      checkPlain(message, 'message')
+      this.hasSent = true
+      if (to === env.self && !lateDisk) this.messagesToSelf.push(copy(message))
+      else env[method](to, copy(message), deferrable)
+    }
 
     const replacedMethods: Pick<UserEnvironment, 'send' | 'sendAhead' | 'persist' | 'respond' | 'choose' | 'now'> = {
-      send: sender('send'),
-      sendAhead: sender('sendAhead'),
+      send: (to, message, deferrable?: boolean) => interceptSend('send', to, message, deferrable),
+      sendAhead: (to, message, deferrable?: boolean) => interceptSend('sendAhead', to, message, deferrable),
       persist: (record) => {
         checkPlain(record, 'record')
         env.persist(record)
@@ -157,6 +143,7 @@ export class HostedProtocol implements UserProtocol {
 
     const before = otherFields(this.protocol)
     try {
+      // `notPromise` throws if the user has made the handler async.
       notPromise(handler(), 'the handler', name)
       // A message that is handled here may append further ones, which this loop then also visits.
       for (const [count, message] of this.messagesToSelf.entries()) {
@@ -177,38 +164,4 @@ export class HostedProtocol implements UserProtocol {
 
     for (const response of this.responses) this.env.respond(...response)
   }
-}
-
-/**
- * Summarizes the protocol's fields other than `state`, so that a change to one can be noticed cheaply. A collection or
- * object is represented by its number of items, and any other value by itself.
- */
-function otherFields(protocol: object): ReadonlyMap<string, unknown> {
-  const fields = new Map<string, unknown>()
-  for (const [name, value] of Object.entries<unknown>({ ...protocol })) {
-    if (name === 'state') continue
-    if (isInstance(value, Map) || isInstance(value, Set)) fields.set(name, value.size)
-    else if (typeof value === 'object' && value !== null) fields.set(name, Object.keys(value).length)
-    else fields.set(name, value)
-  }
-  return fields
-}
-
-/**
- * Throws `NotExplorable` unless the value is plain data. The model checker copies and compares only that, and would
- * take every Set or Map for an empty object.
- */
-function checkPlain(value: unknown, path: string, ancestors: readonly unknown[] = []): void {
-  if (value === null || isInstance(value, Uint8Array)) return
-  if (['string', 'number', 'boolean', 'undefined'].includes(typeof value)) return
-
-  if (!isPlainObject(value) && !Array.isArray(value))
-    throw new NotExplorable(
-      `${path} is a ${(value as object).constructor.name}. Use only plain objects, arrays and JSON values`,
-    )
-  if (ancestors.includes(value))
-    throw new NotExplorable(`${path} is a circular reference. Store an ID or an index instead`)
-
-  const parents = [...ancestors, value]
-  for (const [name, field] of Object.entries(value as object)) checkPlain(field, `${path}.${name}`, parents)
 }

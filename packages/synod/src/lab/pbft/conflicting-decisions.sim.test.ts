@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest'
+import {
+  emptyViewChange,
+  keyOf,
+  pbftWorld,
+  prePrepareOf,
+  requestOf,
+  tell,
+} from '../../../test/fixtures/pbft/pbft-world.ts'
+import { newViewStatement, signedPhase } from '../../protocols/pbft/statements.ts'
+import { proposeAt, twinsWorld } from '../../../test/fixtures/pbft/twins-world.ts'
+
+// Goal: two faulty replicas of four can make the honest ones decide different requests.
+// Method: scripted runs. A string such as 'ab' lists replicas, and a is the first primary.
+// `tell(world, from, to, ...messages)` hands messages to a replica as if `from` had sent them, and `keyOf` lets the
+// test sign as a replica.
+
+test('two faulty replicas that hide their certificates undo a decision', () => {
+  const world = pbftWorld('abcd')
+  const x = requestOf(world, 'c', 'x')
+  const y = requestOf(world, 'd', 'y')
+  const sequence = 1
+  const oldView = 0
+  const newView = 1
+  const proposalOfX = prePrepareOf(world, 'a', oldView, sequence, x)
+  const vote = (by: string, to: string, type: 'prepare' | 'commit', proposal: typeof proposalOfX): void =>
+    tell(world, by, to, signedPhase(keyOf(world, by), type, proposal))
+
+  // a and b vote for x, and c decides it. A replica's own vote reaches it as a message, which must be delivered too.
+  tell(world, 'a', 'c', x, proposalOfX)
+  vote('b', 'c', 'prepare', proposalOfX)
+  world.deliverAll(({ from, to }) => from === 'c' && to === 'c')
+  for (const id of ['a', 'b']) vote(id, 'c', 'commit', proposalOfX)
+
+  // Then they start view 1 as if nothing had happened, and d decides y.
+  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, newView))
+  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: newView, viewChanges }))
+  const proposalOfY = prePrepareOf(world, 'b', newView, sequence, y)
+  tell(world, 'b', 'd', { type: 'newView', view: newView, viewChanges, prePrepares: [], signature }, y, proposalOfY)
+  vote('a', 'd', 'prepare', proposalOfY)
+  world.deliverAll(({ from, to }) => from === 'd' && to === 'd')
+  for (const id of ['a', 'b']) vote(id, 'd', 'commit', proposalOfY)
+
+  // c and d have each decided their own request at the same index.
+  expect(world.decided.map(({ id, index, command }) => ({ id, index, requestOf: command?.origin }))).toEqual([
+    { id: 'c', index: 1, requestOf: 'c' },
+    { id: 'd', index: 1, requestOf: 'd' },
+  ])
+})
+
+test('twins: two faulty replicas cause conflicting decisions, but one cannot', () => {
+  /** Each side is a group that can communicate. A capital letter is the twin of a faulty replica. */
+  const decidedWithFaulty = (liars: string, sides: readonly string[]): readonly string[] => {
+    const world = twinsWorld('abcd', liars)
+    for (const id of 'cd') proposeAt(world, id, id)
+    world.deliverAll(({ from, to }) => sides.some((side) => side.includes(from) && side.includes(to)))
+    const honest = world.decided.filter(({ id }) => world.honest.includes(id))
+    return honest.map(({ id, index, command }) => `${id} decided ${command?.origin}'s request at ${index}`).toSorted()
+  }
+
+  expect(decidedWithFaulty('a', ['abc', 'Ad'])).toEqual(["b decided c's request at 1", "c decided c's request at 1"])
+  expect(decidedWithFaulty('ab', ['abc', 'ABd'])).toEqual(["c decided c's request at 1", "d decided d's request at 1"])
+})

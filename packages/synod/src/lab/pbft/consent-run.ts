@@ -1,0 +1,155 @@
+import { membersOf, type MembershipChange, type NodeId } from '../../core/index.ts'
+import { writeConsent, type ChangeAnswer } from '../../member/index.ts'
+import { quorumOf, type Durable, type Message } from '../../protocols/pbft/index.ts'
+import type { Answer, Plan, RunContext } from '../../simulator/index.ts'
+import type { HistoryJudge } from '../log-engine/checks/judge-history.ts'
+import type { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
+import { StoreRun } from '../log-engine/store/store-run.ts'
+import { pace } from '../log-engine/store/store-workload.ts'
+import type { StoreMember, TestedEngine } from '../log-engine/tested-engine.ts'
+import type { RequestedChange } from './administration.ts'
+import { canVerify, newestOf, possibleVoterSets, toleratesFaulty } from './member-changes.ts'
+import type { ObservedPbft } from './observed-pbft.ts'
+import { checkStoredHandover } from './stored-handover.ts'
+
+// Membership changes in simulated PBFT runs. The primary is not trusted to change the membership, so an administrator
+// asks each member to publish its consent, and the change takes effect once enough have. Consent does not expire, so a
+// change may take effect long after it was requested.
+//
+// `newestOf` returns the state of the replica that has got furthest. In that state, `replicas` lists the current
+// voters, and `configuration` counts the changes of voters.
+
+/** A simulated run of the store, extended by membership changes that need the members' consent. */
+export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
+  /** For each honest member, the object through which the checks read its state. */
+  private readonly observers: ReadonlyMap<NodeId, ObservedPbft>
+  private readonly faulty: readonly NodeId[]
+  /** The members whose removal was requested. Consent can take effect at any later time. */
+  private readonly leaving = new Set<NodeId>()
+  private readonly context: RunContext<StoreMember<Message, Durable>>
+
+  constructor(
+    tested: TestedEngine<Message, Durable, ObservedPbft>,
+    plan: Plan,
+    context: RunContext<StoreMember<Message, Durable>>,
+    judge: HistoryJudge,
+    ExtraClients: typeof WatchesAndLocks | undefined,
+    observers: ReadonlyMap<NodeId, ObservedPbft>,
+  ) {
+    super(tested, plan, context, judge, ExtraClients)
+    this.observers = observers
+    this.faulty = tested.liars ?? []
+    this.context = context
+  }
+
+  /**
+   * Asks the members for their consent. The response `ok` means that all have responded, not that the change is made.
+   */
+  override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
+    // The node that the simulator has chosen is ignored, because the administrator asks the voters.
+    const { world } = this.context
+    const { change, few } = operation as RequestedChange
+    const { replicas: voters } = newestOf(this.observers.values())
+
+    // A careful administrator does not remove so many honest voters that the faulty ones become too strong.
+    if (change.type === 'remove') {
+      const staying = voters.filter((id) => id !== change.id && !this.leaving.has(id))
+      if (!toleratesFaulty(staying, voters, this.faulty)) {
+        world.schedule.after(1, () => answer('rejected'))
+        return
+      }
+      this.leaving.add(change.id)
+    }
+
+    // Tell the check that no change may leave the cluster without a quorum. It is never told of a response, because
+    // the change can still take effect afterwards.
+    this.quorumCheck?.requested([change])
+
+    // Faulty members consent to everything, so they are asked even when only a few are.
+    const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
+
+    let unanswered = asked.length
+    const answered = (): void => {
+      unanswered--
+      if (unanswered === 0) answer('ok')
+    }
+
+    // If some member never responds, the administrator times out. The members are asked one millisecond apart.
+    world.schedule.after(10 * pace, () => answer('unknown'))
+    for (const [i, id] of asked.entries())
+      world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
+  }
+
+  /** Asks one member for its consent. `answered` is called when it responds, or at once if it is down. */
+  private askForConsent(id: NodeId, change: MembershipChange, voters: readonly NodeId[], answered: () => void): void {
+    const { world } = this.context
+    if (!world.isUp(id)) {
+      answered()
+      return
+    }
+
+    // There are two ways to consent:
+    //
+    // - For a removal, an honest member is given the change itself. It checks the health of the remaining voters, and
+    //   then consents. This works only if the members share their health with each other.
+    // - In all other cases, the consent is written directly to the member's metadata, without any check.
+    const membersShareHealth = this.quorumCheck !== undefined
+    const checksHealth = change.type === 'remove' && membersShareHealth && !this.faulty.includes(id)
+    const directConsent = { type: 'update', id, contact: writeConsent(change) } as const
+
+    const removesVoter = checksHealth && voters.includes(change.id)
+    const onOutcome: ChangeAnswer = (outcome) => {
+      // An outcome with a membership acknowledges the removal. The administrator may now switch the removed voter off,
+      // so the others must have the new configuration on disk.
+      if (removesVoter && 'membership' in outcome)
+        checkStoredHandover(this.context, this.observers, this.faulty, { removed: change.id, acknowledgedBy: id })
+      answered()
+    }
+    const request = checksHealth ? change : directConsent
+    world.act(id, () => world.node(id).member?.change([request], onOutcome))
+  }
+
+  /** An honest member may halt as removed only if the newest membership no longer lists it. */
+  override mayHalt(id: NodeId, code: string): boolean {
+    if (code !== 'removed' || this.faulty.includes(id)) return super.mayHalt(id, code)
+    return !membersOf(newestOf(this.observers.values()).membership).includes(id)
+  }
+
+  /**
+   * Whether the `core`, the members that must make progress after the faults, has done so. A learner may be removed
+   * after the core was chosen, so members that have left since then are ignored.
+   */
+  override settled(core: readonly NodeId[]): boolean {
+    const members = membersOf(newestOf(this.observers.values()).membership)
+    return super.settled(core.filter((id) => members.includes(id)))
+  }
+
+  /**
+   * Chooses the members that must make progress after the faults: all candidates that are running and can catch up.
+   * Returns undefined if progress cannot be demanded, because too few of them are honest to form a quorum.
+   */
+  override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+    const newest = newestOf(this.observers.values())
+    // There are no voters until the initial members have connected.
+    if (newest.replicas.length === 0) return undefined
+
+    const voterSets = possibleVoterSets(newest)
+    const members = membersOf(newest.membership)
+    const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
+    const honestRunning = running.filter((id) => !this.faulty.includes(id))
+
+    // A member in an earlier configuration can catch up only if enough of the voters that it knows can attest to a
+    // snapshot. Faulty members have no observer, and so no state here. They are always included.
+    const core = running.filter((id) => {
+      const state = this.observers.get(id)?.state
+      if (state === undefined || state.configuration === newest.configuration) return true
+      return canVerify(id, state.replicas, honestRunning)
+    })
+
+    const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
+    const hasHonestQuorum = (voterSet: readonly NodeId[]): boolean =>
+      voterSet.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voterSet })
+
+    return voterSets.every(hasHonestQuorum) ? core : undefined
+  }
+}
