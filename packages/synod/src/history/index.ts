@@ -18,8 +18,10 @@ export { lock, queue, set } from './models/collections.ts'
 export type { LockOperation, QueueOperation, SetOperation } from './models/collections.ts'
 export { keyValue } from './models/key-value.ts'
 export type { KeyValueOperation, KeyValueResult } from './models/key-value.ts'
-export { nondeterministicRegister, register } from './models/register.ts'
-export type { RegisterOperation, RegisterResult, SubsetOperation } from './models/register.ts'
+export { nondeterministicRegister } from './models/nondeterministic-register.ts'
+export { register } from './models/register.ts'
+export type { SubsetOperation } from './models/nondeterministic-register.ts'
+export type { RegisterOperation, RegisterResult } from './models/register.ts'
 export { store } from './models/store.ts'
 export type {
   StoreCompare,

@@ -13,5 +13,5 @@ export { /** @deprecated Internal, with no public replacement. */ historyVersion
 export { /** @deprecated Use `parseHistory` for each history. */ parseHistories } from '../../history/formats/parse.ts'
 export { /** @deprecated Import the model, such as `register`. */ modelNames } from '../../history/models/catalogue.ts'
 export { /** @deprecated Import the model, such as `register`. */ modelOf } from '../../history/models/catalogue.ts'
-export { /** @deprecated Internal, with no public replacement. */ nondeterministicRegister } from '../../history/models/register.ts'
-export { /** @deprecated Internal, with no public replacement. */ type SubsetOperation } from '../../history/models/register.ts'
+export { /** @deprecated Internal, with no public replacement. */ nondeterministicRegister } from '../../history/models/nondeterministic-register.ts'
+export { /** @deprecated Internal, with no public replacement. */ type SubsetOperation } from '../../history/models/nondeterministic-register.ts'

@@ -6,7 +6,8 @@ import type { Model } from '../model.ts'
 import { lock, queue, set } from './collections.ts'
 import { keyValue } from './key-value.ts'
 import type { RegisterResult } from './register.ts'
-import { nondeterministicRegister, register } from './register.ts'
+import { nondeterministicRegister } from './nondeterministic-register.ts'
+import { register } from './register.ts'
 import { storeShapes } from './store-shapes.ts'
 import { store } from './store.ts'
 import { present } from '../../core/index.ts'
@@ -100,10 +101,10 @@ export function modelOf({ model, initial, events }: History, name: string = mode
   const entry = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
   if (entry === undefined)
     throw new MalformedHistory(`the model '${name}' is unknown: expected ${modelNames.join(', ')}`)
-  if (initial !== undefined && !entry.initial.accepts(initial))
-    throw new MalformedHistory(
-      `the initial state of '${name}': ${mismatch(entry.initial, initial, JSON.stringify(initial))}`,
-    )
+  if (initial !== undefined && !entry.initial.accepts(initial)) {
+    const problem = mismatch(entry.initial, initial, JSON.stringify(initial))
+    throw new MalformedHistory(`the initial state of '${name}': ${problem}`)
+  }
 
   const created = entry.create(initial)
 

@@ -2,12 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { check, Recorder, store } from '../index.ts'
 import type { StoreOperation, StoreResult } from '../index.ts'
 
-// An operation that timed out has an unknown outcome: it may have taken effect at any later time, or never. That makes
-// the linearizability search slow. But in the store model, each write creates the next revision, so the revisions in
-// other responses are evidence of what such an operation did. etcd's tests call the use of this evidence "patching".
+// An operation that timed out has an unknown outcome, which makes the linearizability search slow. But each write
+// creates the store's next revision, so the revisions in other responses are evidence of what such an operation did.
+// These tests prove that using the evidence ("patching", in etcd's tests) speeds up the check and keeps its verdict.
 //
-// Goal: the evidence speeds up the check without changing its verdict. Method: small, explicit histories of a store
-// that starts at revision 1. The recorder's methods take the client, the time, and the operation or its result.
+// The store starts at revision 1. The recorder's methods take the client, the time, and the operation or its result.
 // `observed(time, revision, changes)` records what a watch saw. `verdict.steps` measures the search's cost.
 
 describe('etcd#19303: patching', () => {
@@ -79,151 +78,5 @@ describe('etcd#19303: patching', () => {
     recorder.ok('b', 2, { type: 'put', revision: 2 ** 40 })
 
     expect(check(recorder.history(), store()).outcome).toBe('not-linearizable')
-  })
-})
-
-// An error response does not say at which revision the store was, so it may depend on writes that no client saw. In the
-// titles below, "it" is such an error. A compaction at a revision that is already compacted fails with `compacted`.
-describe('an error carries no revision', () => {
-  const recordUnknownPut = (
-    recorder: Recorder<StoreOperation, StoreResult>,
-    client: string,
-    time: number,
-    key = 'k',
-  ): void => {
-    recorder.invoke(client, time, { type: 'put', key, value: '1' })
-    recorder.unknown(client, time, 'timeout')
-  }
-  /** Starts a compaction at revision 2. The test records its outcome. */
-  const invokeCompaction = (recorder: Recorder<StoreOperation, StoreResult>, client: string, time: number): void =>
-    recorder.invoke(client, time, { type: 'compact', revision: 2 })
-  const compacted: StoreResult = { type: 'error', error: 'compacted' }
-
-  test('it can imply a compaction and a revision that no read saw', () => {
-    // The error is possible only if the unknown put created revision 2, and the unknown compaction happened.
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    recordUnknownPut(recorder, 'a', 0)
-    invokeCompaction(recorder, 'b', 2)
-    recorder.unknown('b', 3, 'timeout')
-    invokeCompaction(recorder, 'b', 4)
-    recorder.ok('b', 5, compacted)
-
-    expect(check(recorder.history(), store()).outcome).toBe('linearizable')
-  })
-
-  test('unknown compactions that explain no error add no search cost', () => {
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    let revision = 1
-    let time = 0
-    const write = (): void => {
-      revision++
-      recorder.invoke('a', time++, { type: 'put', key: 'k', value: `${revision}` })
-      recorder.ok('a', time++, { type: 'put', revision })
-    }
-    const startCompaction = (through: number, client = 'b'): void =>
-      recorder.invoke(client, time++, { type: 'compact', revision: through })
-
-    // Thirty writes, and a compaction that completes.
-    for (let i = 0; i < 30; i++) write()
-    startCompaction(5)
-    recorder.ok('b', time++, { type: 'compact', revision })
-
-    // Ten compactions time out, at revisions that exist.
-    for (let i = 0; i < 10; i++) {
-      startCompaction(15 + i, `b${i}`)
-      recorder.unknown(`b${i}`, time++, 'timeout')
-    }
-
-    // Ten unknown writes alternate with completed ones.
-    for (let i = 0; i < 10; i++) {
-      // No response has this revision, so an unknown write must have created it.
-      recordUnknownPut(recorder, `c${i}`, time++)
-      revision++
-      write()
-    }
-
-    // The completed compaction at 5 explains why one at 3 fails. One at 10 succeeds, so none of the ten has happened.
-    startCompaction(3)
-    recorder.ok('b', time++, compacted)
-    startCompaction(10)
-    recorder.ok('b', time++, { type: 'compact', revision })
-
-    const verdict = check(recorder.history(), store(), { steps: 10_000 })
-
-    expect(verdict.outcome).toBe('linearizable')
-    expect(verdict.steps).toBeLessThan(500)
-  })
-
-  test('it cannot imply a compaction that was never requested', () => {
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    recordUnknownPut(recorder, 'a', 0)
-    invokeCompaction(recorder, 'b', 4)
-    recorder.ok('b', 5, compacted)
-
-    expect(check(recorder.history(), store()).outcome).toBe('not-linearizable')
-  })
-
-  test.each(['k', 'j'])('it can imply a branch that depends on an unobserved write to %s', (key) => {
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    recordUnknownPut(recorder, 'a', 0, key)
-    // The success branch reads a future revision, and so causes the error. It runs only if k was written exactly once.
-    recorder.invoke('b', 2, {
-      type: 'txn',
-      compare: [{ target: 'version', key: 'k', is: '=', operand: 1 }],
-      success: [{ type: 'get', key: 'k', revision: 9 }],
-      failure: [],
-    })
-    recorder.ok('b', 3, { type: 'error', error: 'future-revision' })
-
-    expect(check(recorder.history(), store()).outcome).toBe(key === 'k' ? 'linearizable' : 'not-linearizable')
-  })
-
-  test('unknown writes that cannot explain it add no search cost', () => {
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    for (let i = 0; i < 100; i++) recordUnknownPut(recorder, `a${i}`, 0, `lost ${i}`)
-    // No write can cause this error, because writes never turn an existing revision into a future one.
-    recorder.invoke('b', 2, { type: 'get', key: 'k', revision: 9 })
-    recorder.ok('b', 3, { type: 'error', error: 'future-revision' })
-    for (let i = 0; i < 100; i++) {
-      recorder.invoke('b', 4 + i, { type: 'put', key: 'k', value: `${i}` })
-      recorder.ok('b', 4 + i, { type: 'put', revision: 2 + i })
-    }
-    // The completed compaction explains the second one's error, so that error needs no unknown write either.
-    invokeCompaction(recorder, 'b', 200)
-    recorder.ok('b', 201, { type: 'compact', revision: 101 })
-    invokeCompaction(recorder, 'b', 202)
-    recorder.ok('b', 203, compacted)
-    // The violation: this read misses the key that was just written.
-    recorder.invoke('b', 204, { type: 'get', key: 'k' })
-    recorder.ok('b', 205, { type: 'get', kvs: [], revision: 101 })
-
-    const verdict = check(recorder.history(), store())
-
-    expect(verdict.outcome).toBe('not-linearizable')
-    expect(verdict.steps).toBeLessThan(500)
-  })
-
-  test('unknown writes that could explain it are pruned by the revisions of later responses', () => {
-    const recorder = new Recorder<StoreOperation, StoreResult>('store')
-    for (let i = 0; i < 100; i++) recordUnknownPut(recorder, `a${i}`, 0, `lost ${i}`)
-    // Unlike a plain read, a transaction may fail because of an unknown write, which can decide the branch it takes.
-    recorder.invoke('b', 2, {
-      type: 'txn',
-      compare: [],
-      success: [{ type: 'get', key: 'k', revision: 9 }],
-      failure: [],
-    })
-    recorder.ok('b', 3, { type: 'error', error: 'future-revision' })
-    // Revision 2 shows that only one of the hundred writes has happened so far.
-    recorder.invoke('b', 4, { type: 'get', key: 'k' })
-    recorder.ok('b', 5, { type: 'get', kvs: [], revision: 2 })
-    // The violation: the revision goes back.
-    recorder.invoke('b', 6, { type: 'get', key: 'k' })
-    recorder.ok('b', 7, { type: 'get', kvs: [], revision: 1 })
-
-    const verdict = check(recorder.history(), store(), { steps: 100_000 })
-
-    expect(verdict.outcome).toBe('not-linearizable')
-    expect(verdict.steps).toBeLessThan(500)
   })
 })

@@ -1,7 +1,7 @@
-import type { Call } from '../call.ts'
 import type { Change } from '../history.ts'
-import type { Revision, StoreOperation, StoreRequest, StoreResponse, StoreResult } from './store-operations.ts'
-import { contains } from './store-run.ts'
+import { withoutIrrelevantCompactions, type StoreCall } from './store-compactions.ts'
+import type { Revision } from './store-operations.ts'
+import { canCreateRevision, hasWritten, isWritingRequest } from './store-writes.ts'
 
 // Simplifies a history of the etcd-like `store` model before the linearizability search.
 //
@@ -11,9 +11,6 @@ import { contains } from './store-run.ts'
 //
 // Any call that got a response has the outcome `ok`, even if that response is an error. Besides the clients' calls, a
 // history has `observe` calls. Each lists revisions with their changes, as a watch or a member's log has shown them.
-
-/** One call of a history. `invoked` and `returned` are the times at which it began and ended. */
-type StoreCall = Call<StoreOperation, StoreResult>
 
 /**
  * Drops the unknown calls that cannot have mattered, and restricts each unknown write to the revisions that it may have
@@ -67,43 +64,6 @@ export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: num
 }
 
 /**
- * Drops the unknown compactions that are not needed to explain the history.
- *
- * A compaction is visible only through the `compacted` errors that it causes later. So an unknown compaction is kept
- * only if it may have caused an error for which no completed compaction accounts. Any other could only conflict with
- * later responses, so it is safe to assume that it did not happen.
- */
-function withoutIrrelevantCompactions(calls: readonly StoreCall[]): readonly StoreCall[] {
-  const completed = calls.filter(({ result }) => result?.type === 'compact')
-  // A completed compaction accounts for an error only if it had ended before the failed call began.
-  const unexplainedErrors = calls.filter((call) => {
-    if (call.result?.type !== 'error' || call.result.error !== 'compacted') return false
-    return !completed.some((compaction) => compaction.returned < call.invoked && mayExplain(compaction, call))
-  })
-
-  return calls.filter((call) => {
-    if (call.outcome !== 'unknown' || call.operation.type !== 'compact') return true
-    // An unknown compaction can be the cause only if it began before the failed call ended.
-    return unexplainedErrors.some((failedCall) => failedCall.returned >= call.invoked && mayExplain(call, failedCall))
-  })
-}
-
-/**
- * Whether `compaction` accounts for the `compacted` error of `failedCall`.
- *
- * A failed compaction or read names its revision, which can be compared. A failed transaction does not show which
- * revision it tried to read. For a transaction, the answer is therefore the one that keeps the most calls: yes for an
- * unknown compaction, so that it stays, and no for a completed one, so that the error counts as unexplained.
- */
-function mayExplain(compaction: StoreCall, failedCall: StoreCall): boolean {
-  const { operation } = failedCall
-  const compactedRevision = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
-  if (operation.type === 'compact') return operation.revision <= compactedRevision
-  if (operation.type === 'get') return (operation.revision ?? 0) < compactedRevision
-  return compaction.outcome === 'unknown'
-}
-
-/**
  * Returns the last revision up to which gaps must be listed.
  *
  * Usually that is `newestSeen`, the highest revision in any response, because no response can depend on a later write.
@@ -128,59 +88,6 @@ function lastRelevantRevision(calls: readonly StoreCall[], newestSeen: number): 
     const isCompaction = outcome === 'unknown' && operation.type === 'compact' && operation.revision <= highestPossible
     return isCompaction ? Math.max(last, operation.revision) : last
   }, newestSeen)
-}
-
-/** Whether the result shows that its operation created a revision. */
-export function hasWritten(result: StoreResult): boolean {
-  return result.type !== 'error' && result.type !== 'compact' && result.type !== 'observe' && responseShowsWrite(result)
-}
-
-function responseShowsWrite(response: StoreResponse): boolean {
-  switch (response.type) {
-    case 'get':
-      return false
-    case 'put':
-      return true
-    case 'delete':
-      return response.deleted > 0
-    case 'txn':
-      return response.responses.some(responseShowsWrite)
-  }
-}
-
-/** Whether this is a client's put, delete, or transaction with one of them in a branch. */
-function isWritingRequest(operation: StoreOperation): operation is StoreRequest {
-  return (
-    operation.type !== 'compact' &&
-    operation.type !== 'observe' &&
-    operation.type !== 'within' &&
-    containsWrite(operation)
-  )
-}
-
-function containsWrite(request: StoreRequest): boolean {
-  if (request.type === 'txn') return [...request.success, ...request.failure].some(containsWrite)
-  return request.type !== 'get'
-}
-
-/** Whether the request could have created a revision with these changes. */
-function canCreateRevision(request: StoreRequest, changes: readonly Change[]): boolean {
-  // A put changes exactly one key.
-  if (request.type === 'put' && changes.length !== 1) return false
-  return changes.every((change) => canCauseChange(request, change))
-}
-
-function canCauseChange(request: StoreRequest, change: Change): boolean {
-  switch (request.type) {
-    case 'get':
-      return false
-    case 'put':
-      return change.type === 'put' && change.key === request.key && change.value === request.value
-    case 'delete':
-      return change.type === 'delete' && contains(request.key, request.end, change.key)
-    case 'txn':
-      return [...request.success, ...request.failure].some((nested) => canCauseChange(nested, change))
-  }
 }
 
 /**

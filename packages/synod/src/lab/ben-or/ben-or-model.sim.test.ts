@@ -18,7 +18,7 @@ const small: BenOrBounds = { participants: 2, faults: 0, ones: 1, rounds: 2, cra
  * With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant. `situations` counts
  * the distinct states that it has reached, without regard to the messages in flight.
  */
-function explore(bounds: Partial<BenOrBounds>, prove = false): SearchReport & { situations: unknown } {
+function explore(bounds: Partial<BenOrBounds>, { prove = false } = {}): SearchReport & { situations: unknown } {
   const space = new ActorSpace({ ...benOrModel({ ...small, ...bounds }), prove })
   return { ...search(space), situations: space.statistics()['situations'] }
 }
@@ -28,7 +28,7 @@ describe('an exhaustive search of events and coin tosses', () => {
     'finds no violation, and prunes only irrelevant messages: %j',
     (bounds) => {
       const pruned = explore(bounds)
-      const unpruned = explore(bounds, true)
+      const unpruned = explore(bounds, { prove: true })
 
       for (const { findings, complete } of [pruned, unpruned]) {
         expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])

@@ -18,8 +18,8 @@ test('25 seeds violate no invariant and reach the coverage goals', () => {
   )
 })
 
-// Goal: with f = 1 and one Byzantine participant, the liveness check needs all five honest ones. Method: runs of six
-// nodes without other faults.
+// The _core_ is the set of nodes that the simulator's liveness check requires to decide. Of these six nodes, it must be
+// the five honest ones. `without: 'all'` turns off all other faults.
 test('the liveness check excludes a Byzantine participant from the core', () => {
   const settings = { benOr: { faults: 'byzantine' }, liars: ['c'] }
   for (let seed = 1; seed <= 6; seed++) {
@@ -30,8 +30,8 @@ test('the liveness check excludes a Byzantine participant from the core', () => 
   }
 })
 
-// Goal: the attack `desert` leaves the honest nodes depending on one that has decided early. Method: eleven nodes
-// with the same input, and b, which gets none.
+// The attack `desert` leaves the honest nodes depending on one that has decided early. Here that is b, which gets no
+// input, while the other ten nodes all propose 1.
 test('two Byzantine participants cannot stall the others by deserting them', () => {
   const plan = drawPlan(benOrSubject, 1, { nodes: 11, without: 'all', duration: 1000 })
   const settings = { benOr: { faults: 'byzantine' }, liars: ['j', 'k'], attack: 'desert' }

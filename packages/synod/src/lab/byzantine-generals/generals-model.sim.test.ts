@@ -44,10 +44,10 @@ test('two traitors of four are too many for OM(1)', () => {
 })
 
 test.each([
-  [3, 1],
-  [4, 1],
-  [4, 2],
-])('SM(m): %i generals agree, whatever %i traitors say', (generals, faults) => {
+  { generals: 3, faults: 1 },
+  { generals: 4, faults: 1 },
+  { generals: 4, faults: 2 },
+])('SM(m): $generals generals agree, whatever $faults traitors say', ({ generals, faults }) => {
   const report = explore({ participants: generals, faults, liars: faults, signed: 1 })
 
   expect(violatedCondition(report)).toBe(undefined)

@@ -11,17 +11,7 @@
 //
 // In a node's state, `applied` lists the blocks of its current chain, and `decided` those that it regards as final.
 
-import type { ChainBlock, ChainNodeState, Payment, ResponseLimits } from '../../chain/index.ts'
-import {
-  choose,
-  overlay,
-  type Codec,
-  type Invariant,
-  type Milliseconds,
-  type NodeId,
-  type Protocol,
-  type RandomState,
-} from '../../core/index.ts'
+import { choose, overlay, type Invariant, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   describeProtocol,
   integrity,
@@ -32,102 +22,20 @@ import {
   type ParticipantEnvironment,
   type ParticipantNode,
   type Plan,
-  type Situation,
   type Subject,
 } from '../../simulator/index.ts'
-import type { Give } from './account-owner.ts'
+import {
+  sharedSettingsOf,
+  type AnyState,
+  type ChainDescription,
+  type ChainOptions,
+  type ChainParticipant,
+} from './chain-description.ts'
+import { createProgressCheck, hasNoStuckPayments, statusOf } from './chain-progress.ts'
 import type { ChainEnvironment } from './chain-world.ts'
-import { accountsFollowTheRules, type AccountRules } from './ledger-rules.ts'
-import { clockErrorOf, drawClocks, type ClockSettings } from './wall-clock.ts'
+import { accountsFollowTheRules } from './ledger-rules.ts'
+import { clockErrorOf, drawClocks } from './wall-clock.ts'
 import { watchedChecks, watchedNode, type Checks, type TypedMessage } from './watched-node.ts'
-
-type AnyState = ChainNodeState<ChainBlock, unknown>
-
-/** A protocol with an account named after each node. */
-type ChainParticipant<State, Message, Durable> = Protocol<State, Message, Durable> & {
-  /** Signs a payment from the node's own account, and submits it. Returns whether it was accepted. */
-  give(order: Give): boolean
-  /** Submits a payment that is already signed. Returns whether it was accepted. */
-  pay(payment: Payment): boolean
-}
-
-/** The options that every blockchain protocol has. */
-interface ChainOptions extends AccountRules {
-  /** The first block. Its `time` is in seconds since the Unix epoch. */
-  readonly genesis: AccountRules['genesis'] & { readonly time: number }
-  readonly blockInterval: Milliseconds
-  /** How many payments fit into a block. */
-  readonly paymentsMax: number
-  /** How many pending payments a node keeps. */
-  readonly poolMax: number
-}
-
-/** Describes a blockchain protocol to the simulator. */
-export interface ChainDescription<
-  P extends ChainParticipant<State, Message, Durable>,
-  State extends AnyState,
-  Message,
-  Durable,
-  Options extends ChainOptions,
-> {
-  readonly name: string
-  readonly make: (
-    env: ChainEnvironment<Message, Durable>,
-    nodes: readonly NodeId[],
-    options: Options,
-    settings: Json,
-    signatures: VirtualSignatures,
-  ) => P
-  readonly codec: Codec<Message, Durable>
-  /** The numbers of nodes from which a run draws one. */
-  readonly sizes: readonly number[]
-  /** Returns a run's options: the simulation defaults, overridden by the plan's settings. */
-  readonly options: (settings: Json, nodes: readonly NodeId[]) => Options
-  /** Draws a run's settings. They may override the `SharedSettings`, which are drawn for every chain. */
-  readonly settings: (stream: RandomState, nodes: readonly NodeId[]) => Json
-  readonly invariants: (options: Options, liars: readonly NodeId[]) => readonly Invariant<ParticipantNode<State>>[]
-  readonly situations: readonly Situation<ParticipantNode<State>>[]
-  /** The number of nodes that must be running for blocks to become final. Default: a majority. */
-  readonly quorum?: (nodes: number, settings: Json) => number
-  /** The height up to which a node's chain counts as progress. Default: its decided blocks. */
-  readonly settledHeight?: (state: State) => number
-  /** A further condition that the core must meet after the faults end. */
-  readonly settled?: (core: readonly ParticipantNode<State>[], options: Options) => boolean
-  /** How many block intervals make up the `pace`, the time scale of faults. Default: 3. */
-  readonly blocksAtPace?: number
-  /** How far each node's clock is ahead of the previous node's, as a fraction of the block interval. Default: 0.01. */
-  readonly clockDifference?: number
-  /** The number of nodes whose clocks may be wrong by hours for a short time. Default: half, rounded down. */
-  readonly farOffMax?: (nodes: number, settings: Json) => number
-  /** Returns the Byzantine nodes. Default: none. */
-  readonly liars?: (settings: Json) => readonly NodeId[]
-  /** Additional input methods, each with a function that generates its argument. */
-  readonly inputs?: Readonly<Record<string, (stream: RandomState) => Json>>
-}
-
-/** The plan settings that select Byzantine nodes. */
-export interface LiarSettings {
-  readonly liars?: readonly NodeId[]
-}
-
-export function liarsOf(settings: Json): readonly NodeId[] {
-  return ((settings ?? {}) as LiarSettings).liars ?? []
-}
-
-/**
- * The settings that all chains have. In a plan without them, the clocks are right and the limits have their defaults.
- */
-export interface SharedSettings {
-  readonly clocks?: ClockSettings
-  /** How many blocks and payments a node sends in one response to a peer. */
-  readonly responseLimits?: ResponseLimits
-}
-
-/** A sample value for each shared setting. The settings that a user gives for a run are validated against these. */
-export const sharedSettingSamples: Required<SharedSettings> = {
-  clocks: { stepFactors: [1], farOff: ['a'], correctedAfter: 1 },
-  responseLimits: { responseBlocksMax: 1, responsePaymentsMax: 1 },
-}
 
 /** The parts of a run that its nodes use. */
 interface RunParts {
@@ -236,10 +144,6 @@ function subjectFor<
   })
 }
 
-function sharedSettingsOf(settings: Json): SharedSettings {
-  return (settings ?? {}) as SharedSettings
-}
-
 /**
  * Draws a payment. `to` is the receiver's position among the nodes, and wraps around. The payment expires after
  * `blocksToWait` blocks. Half of the payments outlast the run, because an expiry would hide that a payment is stuck.
@@ -251,34 +155,4 @@ function drawGive(stream: RandomState): Json {
 
 function drawResponseLimits(stream: RandomState): Json {
   return { responseBlocksMax: pick(stream, [1, 2, 5, 100]), responsePaymentsMax: pick(stream, [1, 10, 2000]) }
-}
-
-/**
- * Returns a check that the core has made progress. All of its nodes must have the same newest block. In addition, each
- * node's `progressHeight` must exceed the length of the core's longest chain at the time when the faults ended.
- */
-function createProgressCheck<State extends AnyState>(
-  progressHeight: (state: State) => number,
-): (core: readonly ParticipantNode<State>[]) => boolean {
-  let heightAfterFaults: number | undefined
-
-  return (core) => {
-    // The simulator first calls this check when the faults have just ended, so the first call sets the mark to beat.
-    heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
-    const lowestHeight = Math.min(...core.map(({ state }) => progressHeight(state)))
-    const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))
-    return lowestHeight > heightAfterFaults && heads.size === 1
-  }
-}
-
-/** Whether the node has no pending payments, or has them only because its newest block is full. */
-function hasNoStuckPayments({ pool, tree, applied }: AnyState, { paymentsMax }: ChainOptions): boolean {
-  const head = tree.entries[applied.at(-1)?.id ?? '']
-  return pool.payments.length === 0 || head?.block.payments.length === paymentsMax
-}
-
-function statusOf(state: AnyState | undefined): string {
-  if (state === undefined) return 'is down'
-  const { ledger, decided, pool } = state
-  return `is at height ${ledger.height}, with ${decided.length} decided blocks and ${pool.payments.length} pending payments`
 }

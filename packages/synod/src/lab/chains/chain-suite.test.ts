@@ -3,11 +3,13 @@ import { moneyIn, onPayment, type ChainBlock, type Exchanges } from '../../chain
 import { choose, present, seeded, type NodeId, type Protocol } from '../../core/index.ts'
 import type * as Delegated from '../../protocols/delegated-proof-of-stake/index.ts'
 import type * as Stake from '../../protocols/proof-of-stake/index.ts'
+import type * as Work from '../../protocols/proof-of-work/index.ts'
 import { ProducerWorld } from '../delegated-proof-of-stake/producer-world.ts'
 import type { SimulatedProducer } from '../delegated-proof-of-stake/simulated-producer.ts'
 import { MiningWorld } from '../../../test/fixtures/proof-of-work/mining-script.ts'
 import type { SimulatedValidator } from '../proof-of-stake/simulated-validator.ts'
 import { StakeWorld } from '../proof-of-stake/stake-world.ts'
+import type { SimulatedMiner } from '../proof-of-work/simulated-miner.ts'
 import { paymentOf } from './account-owner.ts'
 import type { ChainWorld } from './chain-world.ts'
 
@@ -24,7 +26,10 @@ interface Played {
   readonly payments: number
 }
 
-/** Runs the random steps and checks each one. `grow` advances time, which may produce a block. */
+/**
+ * Runs the random steps and checks each one. `grow` advances time, which may produce a block. The type parameters are
+ * the chain's protocol class, message, durable record, block, and the value that it keeps for each branch.
+ */
 function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B extends ChainBlock, V>(
   world: ChainWorld<P, M, D, B, V>,
   grow: (id: NodeId) => void,
@@ -44,7 +49,8 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
       ledgers.set(chain.head, known)
       expect(ledger, 'undoing and redoing blocks restores the ledger exactly').toBe(known)
 
-      expect(moneyIn(state.ledger)).toBe(initialBalance * ids.length + reward * state.ledger.height)
+      const moneyIssued = initialBalance * ids.length + reward * state.ledger.height
+      expect(moneyIn(state.ledger), 'only block rewards create money').toBe(moneyIssued)
       expect(chain.tree.get(chain.head)?.height, 'the tip is valid').toBe(state.ledger.height)
 
       const applied = state.applied.map(({ id }) => id)
@@ -70,6 +76,7 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
         world.start(id)
         break
       case 3: {
+        // The node signs a payment to a random node, and submits it.
         const order = { to: choose(stream, ids.length), amount: 1 + choose(stream, 5) }
         world.ask(id, (node) => void onPayment(node, paymentOf(node, world.signatures.port(id), order)))
         break
@@ -94,7 +101,11 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
 const chains: Readonly<Record<string, (seed: number) => Played>> = {
   'proof of work': (seed) => {
     const world = new MiningWorld(ids)
-    return play(world, (id) => world.mine(id), seed)
+    return play<SimulatedMiner, Work.Message, Work.Durable, Work.Block, Work.Branch>(
+      world,
+      (id) => world.mine(id),
+      seed,
+    )
   },
   'proof of stake': (seed) => {
     const world = new StakeWorld(ids)
@@ -116,7 +127,7 @@ const chains: Readonly<Record<string, (seed: number) => Played>> = {
 
 describe.each(Object.entries(chains))('%s', (_, run) => {
   test('rollback is exact, blocks built from the pool are valid, and a restart leaves a valid tip', () => {
-    const runs = [1, 2, 3].map(run)
+    const runs = [1, 2, 3].map((seed) => run(seed))
 
     // `play` has made the checks. These two make sure that the runs gave them something to check.
     expect(runs.reduce((sum, { reorganizations }) => sum + reorganizations, 0)).toBeGreaterThan(0)

@@ -18,15 +18,22 @@ test('a jump steps the time of day until it is corrected', () => {
   ] as const
   const plan = { faults, duration: 1000 }
 
-  expect([99, 100, 150, 210].map(clockErrorOf('a', plan, settings))).toEqual([0, 8, 0, -8])
-  expect(clockErrorOf('b', plan, settings)(100)).toBe(8000)
+  const errorOfA = clockErrorOf('a', plan, settings)
+  const errorOfB = clockErrorOf('b', plan, settings)
+
+  expect(errorOfA(99), 'before the jump').toBe(0)
+  expect(errorOfA(100), 'at the jump').toBe(8)
+  expect(errorOfA(150), 'after its correction').toBe(0)
+  expect(errorOfA(210), 'after the jump at an odd time').toBe(-8)
+  expect(errorOfB(100), 'on the node that is far off').toBe(8000)
 })
 
 test('drift accumulates until the faults end', () => {
   const faults = [{ type: 'drift', node: 'a', at: 100, for: 2000, rate: 1.25 }] as const
 
-  const errors = [100, 500, 1000].map(clockErrorOf('a', { faults, duration: 1000 }, settings))
+  const errorAt = clockErrorOf('a', { faults, duration: 1000 }, settings)
 
-  // At 500, the clock has run a quarter too fast for 400 ms. At the plan's `duration`, all clocks are right again.
-  expect(errors).toEqual([0, 100, 0])
+  expect(errorAt(100), 'when the drift begins').toBe(0)
+  expect(errorAt(500), 'after running a quarter too fast for 400 ms').toBe(100)
+  expect(errorAt(1000), "at the plan's duration, when all faults end").toBe(0)
 })

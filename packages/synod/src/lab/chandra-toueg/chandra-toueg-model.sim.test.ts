@@ -11,12 +11,12 @@ type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
 
 const small: ChandraTouegBounds = { servers: 3, rounds: 2, proposals: 2, crashes: 0, suspicions: 0, lateDisk: false }
 
+/** `variant` replaces the protocol's class. The other options override fields of the model. */
 function explore(
   bounds: Partial<ChandraTouegBounds>,
-  change: Partial<Model> = {},
-  make?: Parameters<typeof chandraTouegModel>[1],
+  { variant, ...overrides }: Partial<Model> & { variant?: typeof ChandraToueg } = {},
 ): SearchReport {
-  return search(new ActorSpace({ ...chandraTouegModel({ ...small, ...bounds }, make), ...change }))
+  return search(new ActorSpace({ ...chandraTouegModel({ ...small, ...bounds }, variant), ...overrides }))
 }
 
 function firstViolation({ findings }: SearchReport): Finding | undefined {
@@ -57,7 +57,7 @@ class Forgetful extends ChandraToueg {
 
 describe('omitting a rule yields a shortest counterexample', () => {
   test('pitfall L12: a quorum of half the processes violates agreement', () => {
-    const finding = firstViolation(explore({ servers: 2, suspicions: 1 }, {}, HalfIsEnough))
+    const finding = firstViolation(explore({ servers: 2, suspicions: 1 }, { variant: HalfIsEnough }))
 
     expect(finding?.property).toBe('agreement')
     expect(finding?.path.length).toBeLessThan(12)
@@ -66,7 +66,9 @@ describe('omitting a rule yields a shortest counterexample', () => {
   test('pitfall L8: a restart forgets the adopted estimate', () => {
     // Leave out the properties that compare a node before and after each event, so that the search goes on to the harm.
     const withoutStepProperties = { steps: [] }
-    const finding = firstViolation(explore({ suspicions: 1, crashes: 1 }, withoutStepProperties, Forgetful))
+    const finding = firstViolation(
+      explore({ suspicions: 1, crashes: 1 }, { variant: Forgetful, ...withoutStepProperties }),
+    )
 
     expect(finding?.property).toMatch(/agreement|counts what is durable/)
   })

@@ -4,14 +4,7 @@
 // crashed answers with a `nack` (a refusal), and moves on to the next round. The model runs the production class, with
 // a failure detector whose suspicions the model checker chooses.
 
-import {
-  present,
-  Subprotocol,
-  type Command,
-  type NodeId,
-  type SubprotocolEnvironment,
-  type TimerName,
-} from '../../core/index.ts'
+import { present, type Command, type NodeId } from '../../core/index.ts'
 import { ActorSpace, describeModel, integer, toggle, type Explorable } from '../../explorer/index.ts'
 import type { HistoryFold, Output, System } from '../../explorer/index.ts'
 import {
@@ -19,12 +12,12 @@ import {
   chandraTouegInvariants,
   isIrrelevant,
   type ChandraTouegEnvironment,
-  type ChandraTouegOptions,
   type ChandraTouegState,
 } from '../../protocols/chandra-toueg/index.ts'
-import type { DetectorMessage, DetectorState, FailureDetector } from '../../protocols/failure-detectors/index.ts'
+import type { DetectorState } from '../../protocols/failure-detectors/index.ts'
 import { betweenTwo, inOneSituation } from '../model-checking/properties.ts'
 import { nodeNames } from '../simulation/node-names.ts'
+import { ArbitraryDetector, suspicionTimer } from './arbitrary-detector.ts'
 
 /** The bounds of the exploration. */
 export interface ChandraTouegBounds {
@@ -48,8 +41,6 @@ export interface ChandraTouegPast {
   readonly broken?: string
 }
 
-/** The name of the detector's timer. */
-const suspicionTimer = 'suspicion'
 /** The same timer as the model checker sees it. A node adds a prefix to the timers of its detector. */
 const prefixedSuspicionTimer = `detector:${suspicionTimer}`
 
@@ -62,59 +53,13 @@ const stateInvariantNames: ReadonlySet<string> = new Set(['counts what is durabl
 const stepInvariantNames: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
 
 /**
- * A detector that always has a timer set. Whenever the model checker chooses to fire that timer, the detector suspects
- * the current coordinator, rightly or wrongly. So a property that holds with this detector holds with any.
- */
-class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDetector {
-  private readonly env: SubprotocolEnvironment<DetectorMessage>
-  private readonly coordinator: () => NodeId
-
-  /**
-   * `place` returns the part of the node's state in which the detector keeps its own, and which becomes `this.state`.
-   */
-  constructor(env: SubprotocolEnvironment<DetectorMessage>, place: () => DetectorState, coordinator: () => NodeId) {
-    super(place)
-    this.env = env
-    this.coordinator = coordinator
-  }
-
-  get suspected(): readonly NodeId[] {
-    return this.state.suspected
-  }
-
-  suspects(id: NodeId): boolean {
-    return this.state.suspected.includes(id)
-  }
-
-  start(): void {
-    this.env.setTimer(suspicionTimer, 0, 0)
-  }
-
-  /** This detector uses no messages. */
-  receive(): void {
-    return undefined
-  }
-
-  /** Each suspicion replaces the previous one. */
-  timeout(_timer: TimerName): void {
-    Object.assign(this.state, { suspected: [this.coordinator()] })
-    this.env.setTimer(suspicionTimer, 0, 0)
-  }
-}
-
-/**
- * Builds the model. Pass a subclass as `make` to check a variant of the protocol. An `always` property must hold
+ * Builds the model. Pass a subclass as `NodeClass` to check a variant of the protocol. An `always` property must hold
  * in every state, and a `sometimes` property in at least one.
  */
 export function chandraTouegModel(
   bounds: ChandraTouegBounds,
-  make: new (
-    env: ChandraTouegEnvironment,
-    nodes: readonly NodeId[],
-    options: ChandraTouegOptions,
-  ) => ChandraToueg = ChandraToueg,
+  NodeClass: typeof ChandraToueg = ChandraToueg,
 ): System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast> {
-  const NodeClass = make
   const nodes = nodeNames(bounds.servers)
   const coordinatorOf = (round: number): NodeId => present(nodes[round % nodes.length], 'each round has a coordinator')
   const { rounds, proposals, crashes, suspicions, lateDisk } = bounds

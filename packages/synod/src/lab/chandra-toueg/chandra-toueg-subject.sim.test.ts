@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { majority } from '../../core/index.ts'
+import { present } from '../../core/index.ts'
 import { describeProtocol, drawPlan, simulate, type Plan } from '../../simulator/index.ts'
 import { chandraTouegDescription, chandraTouegSubject } from './chandra-toueg-subject.ts'
 import { strongConsensusSubject } from './strong-subject.ts'
@@ -39,7 +39,7 @@ test("with S, a partition that outlasts the detector's bound violates agreement"
   const operations = ['blue', 'green'].map((color, i) => ({
     at: 3500,
     client: `client${i}`,
-    node: plan.nodes[i] ?? '',
+    node: present(plan.nodes[i], 'there are two nodes'),
     operation: { ask: color },
   }))
 
@@ -67,19 +67,19 @@ function withCrashes(plan: Plan, crashes: number): Plan {
 const crashStop = describeProtocol({ ...chandraTouegDescription, recovers: false, quorum: 'all that work' })
 
 describe.each([
-  [3, 1],
-  [4, 1],
-  [4, 2],
-  [5, 2],
-  [5, 3],
-])('pitfall L12: of %d processes %d crash', (n, f) => {
-  test(`with ◊S ${n > 2 * f ? 'the others decide' : 'no process ever decides'}`, () => {
+  { n: 3, f: 1, hasMajority: true },
+  { n: 4, f: 1, hasMajority: true },
+  { n: 4, f: 2, hasMajority: false },
+  { n: 5, f: 2, hasMajority: true },
+  { n: 5, f: 3, hasMajority: false },
+])('pitfall L12: of $n processes $f crash', ({ n, f, hasMajority }) => {
+  test(`with ◊S ${hasMajority ? 'the others decide' : 'no process ever decides'}`, () => {
     const plan = withCrashes(drawPlan(crashStop, 1, { nodes: n, without: 'all', duration: 5000 }), f)
 
     const { violation } = simulate(crashStop, plan)
 
     // The simulator reports a missing decision as a violation of `progress`.
-    expect(violation?.invariant).toBe(n - f >= majority(n) ? undefined : 'progress')
+    expect(violation?.invariant).toBe(hasMajority ? undefined : 'progress')
   })
 
   test('with S the others decide', () => {

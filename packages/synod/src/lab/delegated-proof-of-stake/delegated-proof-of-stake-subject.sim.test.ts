@@ -14,5 +14,5 @@ test('random runs violate no invariant and reach the coverage goals', () => {
     for (const situation of run.reached) reached.add(situation)
   }
 
-  expect(reached.size).toBe(9)
+  expect(reached.size, 'the number of coverage goals reached').toBe(9)
 })

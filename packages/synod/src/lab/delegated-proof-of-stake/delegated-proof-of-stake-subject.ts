@@ -13,7 +13,8 @@ import {
   type Message,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { chance, pick, type Json, type Participant, type ParticipantNode, type Subject } from '../../simulator/index.ts'
-import { chainSubject, liarsOf, type LiarSettings } from '../chains/chain-subject.ts'
+import { liarsOf, type LiarSettings } from '../chains/chain-description.ts'
+import { chainSubject } from '../chains/chain-subject.ts'
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { blocksFollowTheRules } from './block-checks.ts'
 import { LyingProducer } from './lying-producer.ts'

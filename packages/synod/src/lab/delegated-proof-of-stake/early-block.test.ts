@@ -8,15 +8,17 @@ test('a block is accepted slightly before its slot, but no earlier', () => {
   world.partition(['b'])
   world.pass(1)
   const block = present(world.node('b').state.produced.block, "it was b's turn")
-  const deliver = (): boolean => {
+  const deliverToA = (): void => {
     world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [block], wanted: block.id }, 'b'))
-    return world.node('a').chain.head === block.id
   }
+  const slotStart = world.now
+  const toleranceMs = 1000
 
-  // The tolerance is one second.
-  world.now -= 1001
-  expect(deliver()).toBe(false)
+  world.now = slotStart - toleranceMs - 1
+  deliverToA()
+  expect(world.node('a').chain.head).not.toBe(block.id)
 
-  world.now += 1
-  expect(deliver()).toBe(true)
+  world.now = slotStart - toleranceMs
+  deliverToA()
+  expect(world.node('a').chain.head).toBe(block.id)
 })

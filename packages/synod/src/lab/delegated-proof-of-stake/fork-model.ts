@@ -10,9 +10,9 @@
 //
 // The model keeps no blocks. A `Branch` is what the production code derives from all blocks up to a branch's tip.
 
-import { compareLocks, confirmableFrom, type Lock } from '../../chain/index.ts'
+import { compareLocks, confirmableFrom } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
-import type { Model, ModelProperty, ModelState, Take } from '../../explorer/index.ts'
+import type { Model, Take } from '../../explorer/index.ts'
 import {
   branchAfter,
   defaultDelegatedProofOfStakeOptions,
@@ -22,36 +22,8 @@ import {
   type Branch,
   type DelegatedProofOfStakeOptions,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
-import type { SplitFlaws } from './split.ts'
-
-/** The bounds of the model. `SplitFlaws` adds two switches that turn safeguards off: `oneStage` and `confirmsAgain`. */
-export interface ForkBounds extends SplitFlaws {
-  readonly producers: number
-  /** The number of blocks on both branches together. */
-  readonly turns: number
-  /** The number of blocks before the fork, at most. */
-  readonly common: number
-  /** The number of producers that the election replaces. With 0 there is no election. */
-  readonly replaced: number
-  /** Uses the election rules of releases before 0.2.0. */
-  readonly earlierRules: boolean
-}
-
-/** What a producer's blocks so far commit it to: its lock, and the greatest height that it has confirmed. */
-interface Commitment extends Required<Lock> {
-  readonly height: number
-}
-
-/** The part of the model's state that belongs to neither branch. */
-interface Shared {
-  /** The height of the last block that the branches have in common, once there are two. */
-  readonly fork?: number
-  /** The commitment of each producer that has made a block. */
-  readonly promised: Readonly<Record<NodeId, Commitment>>
-}
-
-/** A state has `shared`, and two `processes`, which here are the branches. The second is null until the chain forks. */
-type State = ModelState<Branch | null, Shared, never>
+import { forkProperties } from './fork-properties.ts'
+import type { Commitment, ForkBounds, Shared, State } from './fork-state.ts'
 
 const noCommitment: Commitment = { height: 0, term: 0, proposed: 0 }
 
@@ -67,7 +39,7 @@ export function forkModel(bounds: ForkBounds): Model<Branch | null, Shared, neve
     initial: [{ processes: [firstBranch(steps.options), null], shared: { promised: {} }, messages: [] }],
     names: ['branch 1', 'branch 2'],
     actions: (state, take) => steps.offer(state, take),
-    properties: properties(bounds),
+    properties: forkProperties(bounds),
   }
 }
 
@@ -102,6 +74,7 @@ class Steps {
   /** Calls `take` for each step, with its description and the parts of the state that it changes. */
   offer(state: State, take: Take<Branch | null, Shared, never>): void {
     const { processes, shared } = state
+    // `present` recognizes only undefined as missing, so null is converted.
     const first = present(processes[0] ?? undefined, 'the first branch exists')
     const second = processes[1] ?? null
 
@@ -189,67 +162,4 @@ class Steps {
     const after = branchAfter({ ...tip, block: genesis, arrival: 0 }, block, options)
     return present(after, 'an honest producer makes valid blocks')
   }
-}
-
-/** An `always` property must hold in every state, and a `sometimes` property in at least one. */
-function properties({ oneStage = false, replaced }: ForkBounds): ModelProperty<Branch | null, Shared, never>[] {
-  // With the flaw `oneStage`, a proposed block already counts as irreversible.
-  const finalHeightOf = (tip: Branch): number => (oneStage ? tip.proposed : tip.irreversible)
-  const tipsOf = ({ processes }: State): Branch[] => processes.filter((tip) => tip !== null)
-
-  /** Each branch on which a block after the fork is irreversible, with its rival. */
-  const irreversibleBranches = (state: State): { winner: Branch; rival: Branch }[] => {
-    const [first, second] = tipsOf(state)
-    if (first === undefined || second === undefined) return []
-    const pairs = [
-      { winner: first, rival: second },
-      { winner: second, rival: first },
-    ]
-    return pairs.filter(({ winner }) => finalHeightOf(winner) > (state.shared.fork ?? 0))
-  }
-
-  const electionProperties: ModelProperty<Branch | null, Shared, never>[] = [
-    {
-      kind: 'always',
-      name: 'a schedule begins only once its election is irreversible',
-      broken: (state) => {
-        const early = tipsOf(state).find(({ electedAt = 0, irreversible }) => electedAt > irreversible)
-        return early && `the producers that block ${early.electedAt} elected have taken over, but it is reversible`
-      },
-    },
-    {
-      kind: 'sometimes',
-      name: 'the elected producers take over',
-      seen: (state) => tipsOf(state).some(({ electedAt = 0 }) => electedAt > 0),
-    },
-  ]
-
-  return [
-    {
-      kind: 'always',
-      name: 'one branch is irreversible',
-      broken: (state) =>
-        irreversibleBranches(state).length === 2 ? 'each branch has an irreversible block' : undefined,
-    },
-    {
-      // The rival's lock must be lower than that of the irreversible block, or producers could still move to the rival.
-      // This step of the safety argument is the first to fail, long before both branches are irreversible.
-      kind: 'always',
-      name: 'no rival outranks an irreversible block',
-      broken: (state) => {
-        const outranked = irreversibleBranches(state).find(
-          ({ winner, rival }) => compareLocks(rival, { term: winner.term ?? 0, proposed: finalHeightOf(winner) }) >= 0,
-        )
-        return (
-          outranked && `block ${finalHeightOf(outranked.winner)} is irreversible, but producers may move to its rival`
-        )
-      },
-    },
-    {
-      kind: 'sometimes',
-      name: 'a block is irreversible',
-      seen: (state) => tipsOf(state).some((tip) => finalHeightOf(tip) > 0),
-    },
-    ...(replaced > 0 ? electionProperties : []),
-  ]
 }

@@ -1,5 +1,5 @@
 import { defaultDelegatedProofOfStakeOptions } from '../../protocols/delegated-proof-of-stake/index.ts'
-import { sharedSettingSamples } from '../chains/chain-subject.ts'
+import { sharedSettingSamples } from '../chains/chain-description.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { delegatedProofOfStakeSubject } from './delegated-proof-of-stake-subject.ts'
 import { explorableProducers } from './producers-model.ts'

@@ -6,6 +6,7 @@ import type {
   Entry,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ancestry, entryIn, headOf, trackNewBlocks, type Node } from './added-blocks.ts'
+import { compareLexically, headIsTheBest, lockOf } from './head-checks.ts'
 
 // Invariants for the simulator, which check what the safety argument of delegated proof of stake assumes about an
 // honest node. They share no code with the protocol. For each run, an invariant's `watch` returns a function that is
@@ -67,7 +68,8 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
  */
 function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
   const { slot, confirmsFrom, parent } = entry.block
-  const oldestSlot = slot - 8 * entryIn(state, parent).schedule.length
+  const slotsPerRound = entryIn(state, parent).schedule.length
+  const oldestSlot = slot - 8 * slotsPerRound
   return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
 }
 
@@ -89,68 +91,6 @@ function maySignInOrder(first: SignedBlock, second: SignedBlock): boolean {
   const confirmsOnlyNewHeights = second.entry.block.confirmsFrom > first.entry.height
   const keepsToLock = compareLexically(lockOf(second.parent), lockOf(first.entry)) >= 0
   return confirmsOnlyNewHeights && keepsToLock
-}
-
-const headIsTheBest: Invariant<Node> = {
-  name: 'a node follows the best branch, and decides what it proves',
-  watch: () => {
-    const lastSeen = new Map<NodeId, string>()
-
-    return ({ id, state }) => {
-      // A node that has just restarted has not applied its chain yet.
-      if (state.applied.length === 0) return undefined
-
-      // Skip the check if the node has the same head, blocks and decisions as at the last one.
-      const head = headOf(state)
-      const summary = `${head.block.id} ${state.tree.arrivals} ${state.decided.length}`
-      if (lastSeen.get(id) === summary) return undefined
-      lastSeen.set(id, summary)
-
-      const better = descendantsOfIrreversible(state).find((entry) => compareLexically(rankOf(entry), rankOf(head)) > 0)
-      if (better !== undefined) return `${id} prefers [${rankOf(head).join()}] to [${rankOf(better).join()}]`
-
-      // The node must decide (report as final) all that its head shows to be irreversible, and nothing without proof.
-      const decided = state.decided.length
-      if (decided < head.irreversible) return `${id} has not decided irreversible block ${head.irreversible}`
-      return decided > provenIrreversible(state) ? `${id} has decided block ${decided} without proof` : undefined
-    }
-  },
-}
-
-/** Returns the blocks that the node may choose as its head: those that descend from its last irreversible block. */
-function descendantsOfIrreversible(state: DelegatedProofOfStakeState): Entry[] {
-  const reached = new Set([state.irreversible])
-  const entries: Entry[] = []
-
-  // `open` lists the blocks that are not final yet, parents first.
-  for (const id of state.open) {
-    const entry = state.tree.entries[id]
-    if (entry === undefined || !reached.has(entry.block.parent)) continue
-    reached.add(id)
-    entries.push(entry)
-  }
-  return entries
-}
-
-/** Returns the greatest height that any of the node's branches shows to be irreversible. */
-function provenIrreversible(state: DelegatedProofOfStakeState): number {
-  const branches = [headOf(state), ...descendantsOfIrreversible(state)]
-  return branches.reduce((highest, { irreversible }) => Math.max(highest, irreversible), 0)
-}
-
-function lockOf({ term = 0, proposed }: Entry): number[] {
-  return [term, proposed]
-}
-
-/** The numbers by which a node chooses between branches, most important first. */
-function rankOf(entry: Entry): number[] {
-  return [...lockOf(entry), entry.irreversible, entry.height]
-}
-
-/** Compares two lists by their first differing number. The result is positive if `one` is higher. */
-function compareLexically(one: readonly number[], other: readonly number[]): number {
-  const differences = one.map((value, i) => value - (other[i] ?? 0))
-  return differences.find((difference) => difference !== 0) ?? 0
 }
 
 /**

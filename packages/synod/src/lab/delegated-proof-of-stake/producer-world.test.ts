@@ -2,16 +2,13 @@ import { expect, test } from 'vitest'
 import { delegatedProofOfStakeBlocks } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ProducerWorld } from './producer-world.ts'
 
-// Goal: complete delegated proof-of-stake nodes meet the protocol's guarantees. Method: producers in lockstep, with
-// only the faults that each test injects.
+// A producer of delegated proof of stake stores each block before it sends it, and so keeps its promises after a
+// restart. A block is also a vote, which confirms its branch from the height `confirmsFrom` on. A producer must never
+// confirm a height twice.
 //
-// Time is divided into slots, and the producers take turns: b has slot 1, c slot 2, d slot 3, a slot 4, and so on. A
-// block is also a vote, which confirms its branch from the height `confirmsFrom` on. A producer must never confirm a
-// height twice. Enough confirmations make a block irreversible.
-//
-// `world.pass(n)` runs n slots, and delivers all messages. With `disks: 'by hand'`, nothing is durable until
-// `world.sync`. In a node's state, `applied` is its current chain, `decided` the irreversible part, and `produced` has
-// its own last block and greatest height.
+// The producers take turns: b has slot 1, c slot 2, d slot 3, a slot 4, and so on. `world.pass(n)` runs n slots, and
+// delivers all messages. With `disks: 'by hand'`, nothing is durable until `world.sync`. In a node's state, `applied`
+// is its current chain, `decided` the irreversible part, and `produced` has its own last block and greatest height.
 
 const four = ['a', 'b', 'c', 'd']
 const slotMs = 3000
@@ -109,38 +106,4 @@ test('an invalid block that a producer has recorded stays out of the tree after 
   // a does not sign a second block for slot 8, so five more slots add four blocks to the first seven.
   world.pass(5)
   expect(world.node('b').state.applied).toHaveLength(11)
-})
-
-test('a producer leaves its longer branch for one on which it was elected as the only producer', () => {
-  const world = new ProducerWorld(four, { rules: { producers: 1 } })
-  for (const id of four) world.ask(id, (node) => void node.elect(['c']))
-  world.deliverAll()
-  world.partition(['c'], ['a', 'b', 'd'])
-
-  // The others elect c, and stop producing as soon as that schedule begins. c does not see it begin, and keeps its old
-  // turns, so its own branch grows longer.
-  world.pass(60)
-  const a = world.node('a').state
-  const c = world.node('c').state
-  expect(c.applied.length).toBeGreaterThan(a.applied.length)
-  const decidedBefore = a.decided.length
-
-  world.heal()
-  world.pass(30)
-  expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
-  expect(a.decided.length).toBeGreaterThan(decidedBefore)
-})
-
-test('two of four producers make no block irreversible, and all converge after the partition', () => {
-  const world = new ProducerWorld(four)
-  const decidedCount = (id: string): number => world.node(id).state.decided.length
-
-  world.partition(['a', 'b'], ['c', 'd'])
-  world.pass(24)
-  expect(four.map(decidedCount)).toEqual([0, 0, 0, 0])
-
-  world.heal()
-  world.pass(24)
-  expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
-  expect(Math.min(...four.map(decidedCount))).toBeGreaterThan(20)
 })

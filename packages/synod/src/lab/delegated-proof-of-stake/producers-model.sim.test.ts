@@ -24,15 +24,18 @@ test('pitfall N19: with both safeguards, only one branch becomes irreversible', 
   expect(violated({ missed: 0, turns: 7 })).toEqual([])
 })
 
-// Each row has the stages, the repeats, and the fewest turns that lead to a violation.
+// `turns` is the fewest turns that lead to a violation.
 test.each([
-  [1, 1, 6],
-  [1, 0, 9],
-  [2, 1, 10],
-])('pitfall N19: stages: %d, repeats: %d: two branches are irreversible after %d turns', (stages, repeats, turns) => {
-  expect(violated({ missed: 0, stages, repeats, turns: turns - 1 })).toEqual([])
-  expect(violated({ missed: 0, stages, repeats, turns })).toEqual(['one branch is irreversible'])
-})
+  { stages: 1, repeats: 1, turns: 6 },
+  { stages: 1, repeats: 0, turns: 9 },
+  { stages: 2, repeats: 1, turns: 10 },
+])(
+  'pitfall N19: stages: $stages, repeats: $repeats: two branches are irreversible after $turns turns',
+  ({ stages, repeats, turns }) => {
+    expect(violated({ missed: 0, stages, repeats, turns: turns - 1 })).toEqual([])
+    expect(violated({ missed: 0, stages, repeats, turns })).toEqual(['one branch is irreversible'])
+  },
+)
 
 test('an election is safe when turns are missed', () => {
   expect(violated({ missed: 1, turns: 6 })).toEqual([])

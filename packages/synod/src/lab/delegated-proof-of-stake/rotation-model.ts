@@ -59,9 +59,8 @@ class Run {
     // A producer confirms only heights above those of its earlier blocks on all branches. With the flaw
     // `confirmsAgain`, it considers only this branch.
     const highestOnBranch = before.last[producer]?.height ?? 0
-    const highestAnywhere = Math.max(
-      ...this.earlierBlocksOfProducer(turn).map((earlier) => this.at(earlier).agreement.height),
-    )
+    const ownHeights = this.earlierBlocksOfProducer(turn).map((earlier) => this.at(earlier).agreement.height)
+    const highestAnywhere = Math.max(...ownHeights)
     const confirmsFrom = confirmableFrom(confirmsAgain === true ? highestOnBranch : highestAnywhere)
     const agreement = present(
       agreementAfter(before, { producer, confirmsFrom }, names.slice(0, producers)),

@@ -18,9 +18,15 @@ function violations({ findings }: SearchReport): string[] {
 }
 
 const disagreement = 'IC1: all honest nodes decide the same'
-const cases = [3, 4, 5].flatMap((n) => Array.from({ length: n - 2 }, (_, i) => [n, i + 1] as const))
 
-describe.each(cases)('n = %i, f = %i', (participants, faults) => {
+describe.each([
+  { participants: 3, faults: 1 },
+  { participants: 4, faults: 1 },
+  { participants: 4, faults: 2 },
+  { participants: 5, faults: 1 },
+  { participants: 5, faults: 2 },
+  { participants: 5, faults: 3 },
+])('n = $participants, f = $faults', ({ participants, faults }) => {
   const bounds = { participants, faults, liars: faults }
 
   test('f rounds can violate agreement', () => {

@@ -28,6 +28,7 @@ const extractedMax = 2
 export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lockStepSubject({
   name: 'dolev-strong',
   codec: dolevStrongCodec,
+  // A run has one of these numbers of nodes. The repeated numbers are more likely.
   sizes: [2, 3, 4, 4, 5, 5, 6, 7],
   // How many nodes may be faulty. `make` receives this number as `faults`.
   faultsOf: (nodes) => nodes - 1,
@@ -40,6 +41,7 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   attacks: signedAttacks({ protocol: 'dolev-strong', instance, values, hasOnlyTheseValues: false }),
   // The types of fault that the simulator may inject.
   faults: ['crash', 'powerCut', 'stall'],
+  // Checks of what each honest node extracts and relays, given the signatures that it has received.
   rules: signedRules(({ extracted }: DolevStrongState) => extracted, extractedMax),
   properties: [sameExtracted],
   // What at least some runs should reach. A node processes a round's messages as it enters the next round, so what it

@@ -9,7 +9,7 @@
 import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
 import type { Json, ParticipantNode, Plan } from '../../simulator/index.ts'
-import { liarsOf } from '../chains/chain-subject.ts'
+import { liarsOf } from '../chains/chain-description.ts'
 import type { ClockSettings } from '../chains/wall-clock.ts'
 import { entryIn } from './reference-tree.ts'
 import { settingsOf } from './settings.ts'

@@ -1,5 +1,5 @@
 import { defaultProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
-import { sharedSettingSamples } from '../chains/chain-subject.ts'
+import { sharedSettingSamples } from '../chains/chain-description.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableCasper } from './casper-model.ts'
 import { explorableProofOfStake } from './epochs-model.ts'

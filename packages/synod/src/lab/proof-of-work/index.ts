@@ -1,5 +1,5 @@
 import { defaultProofOfWorkOptions } from '../../protocols/proof-of-work/index.ts'
-import { sharedSettingSamples } from '../chains/chain-subject.ts'
+import { sharedSettingSamples } from '../chains/chain-description.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { proofOfWorkSubject } from './proof-of-work-subject.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { present } from '../../../core/index.ts'
-import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
+import { benOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 import type { BenOrOptions } from '../options.ts'
 import type { Choice, Exchange } from '../messages.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
+import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 
 // Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
 // in the next round, has only p1's decision to go on. In a second run, that message is lost and p2 requests it.

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { keepApart, roundsWithConfirmation } from '../../../lab/ben-or/worst-scheduler.ts'
+import { keepApart, roundsWithConfirmation } from '../../../lab/ben-or/common-coin-schedulers.ts'
 import { mean } from '../../../lab/simulation/mean.ts'
 
 // Goal: with a common coin, an adversary that knows only the past can keep Ben-Or's original algorithm from

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
+import { benOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 
 // Goal: each node has one vote per exchange and round, early votes are buffered, and a lagging node can fetch the votes
 // that it missed. Method: duplicated, reordered and lost votes.

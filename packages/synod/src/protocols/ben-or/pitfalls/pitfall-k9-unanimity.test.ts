@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { choose, seeded } from '../../../core/index.ts'
-import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
+import { benOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 
 // Goal: if all honest nodes start with the same value, they decide in round 1 under any schedule and any tolerated
 // faults. Method: random delivery order, with two crashes or one Byzantine node.

@@ -1,0 +1,77 @@
+import { describe, expect, it } from 'vitest'
+import { Bench, command, values, write } from '../../test/fixtures/journal/journal-bench.ts'
+import { benchForSeed, upTo } from '../../test/fixtures/journal/journal-setup.ts'
+
+// Records that the journal has reported as durable survive a power loss, and a failed sync never counts as a success.
+// A record is _torn_ if a power loss has left it incomplete.
+//
+// The records are numbers, which `write` appends and syncs on a virtual disk. `bench.durable` counts those reported as
+// durable. `bench.opened()` is a full startup, and `bench.scan()` only reads. `values` lists the numbers found, with
+// 'hole' for each loss.
+
+describe('an interrupted flush', () => {
+  it('keeps all durable records after a power loss, and truncates torn ones', () => {
+    for (let seed = 0; seed < 50; seed++) {
+      const bench = benchForSeed(seed)
+      bench.formatted()
+      const { journal } = bench.opened()
+      write(bench, journal, 1, 20)
+
+      // The power fails before the sync of this record completes, so the record may be torn.
+      journal.append({ value: 21, command: command(3000, 21) })
+      journal.flush()
+      bench.powerCut()
+
+      const { found, journal: next } = bench.opened()
+      expect(values(found.items).slice(0, 20)).toEqual(upTo(20))
+      expect(values(found.items)).not.toContain('hole')
+
+      // Torn records stay in the file, and are never taken for live ones later.
+      write(bench, next, 31, 33)
+      bench.powerCut()
+      const kept = values(bench.scan().items)
+      expect(kept.filter((value) => Number(value) > 21)).toEqual([31, 32, 33])
+    }
+  })
+})
+
+describe('a failed sync', () => {
+  it('pitfall A5: after a failed sync nothing counts as durable any more, and nothing is written', () => {
+    const bench = new Bench()
+    bench.formatted()
+    const { journal } = bench.opened()
+    write(bench, journal, 1, 3)
+    const { durable } = bench
+
+    bench.disk.faults.failsSync = () => true
+    write(bench, journal, 4, 4)
+    expect(bench.failures).toHaveLength(1)
+    expect(bench.durable).toBe(durable)
+
+    bench.disk.faults.failsSync = () => false
+    write(bench, journal, 5, 6)
+    expect(bench.durable).toBe(durable)
+    expect(values(bench.scan().items)).not.toContain(5)
+  })
+
+  it('after a restart, rewrites the data of a failed sync although the page cache shows it as clean', () => {
+    for (let seed = 0; seed < 50; seed++) {
+      const bench = benchForSeed(seed)
+      bench.formatted()
+      const { journal } = bench.opened()
+      write(bench, journal, 1, 3)
+
+      bench.disk.faults.failsSync = () => true
+      write(bench, journal, 4, 4)
+      bench.disk.faults.failsSync = () => false
+
+      // The process restarts, and finds record 4 in the page cache. The record must then survive a power cut.
+      const again = bench.opened()
+      expect(values(again.found.items)).toEqual([1, 2, 3, 4])
+
+      again.journal.mark()
+      bench.powerCut()
+      expect(values(bench.scan().items), `seed ${seed}`).toEqual([1, 2, 3, 4])
+    }
+  })
+})

@@ -1,0 +1,104 @@
+import { expect, test } from 'vitest'
+import { expectOneChain, four, produce } from '../../../test/fixtures/delegated-proof-of-stake/rival-branches.ts'
+import { present } from '../../core/index.ts'
+import { defaultDelegatedProofOfStakeOptions } from '../../protocols/delegated-proof-of-stake/index.ts'
+import { ProducerWorld } from './producer-world.ts'
+
+// An election of new producers during a fork never makes two branches irreversible. A block is _proposed_ once three of
+// the four producers have confirmed it by building on it. It is _irreversible_, or decided, once three have shown with
+// a later block that they know it to be proposed. A producer never confirms the same height on two branches.
+//
+// `produce(world, 'bcd', 'bcb')` connects only b, c and d, and lets b, c and again b make a block. `world.pass(n)` lets
+// n normal turns pass.
+
+const elected = ['e', 'f', 'g', 'h']
+
+/**
+ * Four producers and four candidates. b holds all the stake, so its vote (`elect`) decides who produces. Once an
+ * election has taken effect, the old producers _hand over_ to the new ones.
+ *
+ * The safe election rules apply from the slot `safeElectionsFrom` on. Before that, the rules of earlier releases apply,
+ * under which a handover can come before the election is irreversible.
+ */
+function electionWorld({ safeElectionsFrom }: { safeElectionsFrom: number }): ProducerWorld {
+  const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
+  return new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4, safeElectionsFrom } })
+}
+
+// `handoverTurns` lists the turns that complete the handover under those rules.
+test.each([
+  { rules: 'safe', safeElectionsFrom: 0, handoverTurns: 'abcabc' },
+  { rules: 'earlier', safeElectionsFrom: Infinity, handoverTurns: 'ab' },
+])(
+  '$rules rules: a longer branch does not bring back producers that have handed over',
+  ({ safeElectionsFrom, handoverTurns }) => {
+    const world = electionWorld({ safeElectionsFrom })
+    produce(world, 'a', 'a')
+
+    // The election is proposed. Then d is cut off, and builds a long branch without a handover.
+    world.ask('b', (node) => void node.elect(elected))
+    produce(world, 'bcd', 'bcd')
+    produce(world, 'd', 'dddddddddddd')
+
+    // The others hand over on a shorter branch, and two of them shut down.
+    produce(world, 'abc', handoverTurns)
+    for (const id of ['a', 'b']) world.crash(id)
+
+    // The remaining nodes see both branches. On d's, too few producers are left to decide anything.
+    produce(world, 'cdefgh', '')
+
+    expectOneChain(world)
+  },
+)
+
+/** An election takes effect on one branch, although the old producers have helped a rival branch to be proposed. */
+function electDuringFork(world: ProducerWorld): void {
+  // The first branch has the election. Only d knows that it is proposed.
+  produce(world, 'bcd', '')
+  world.ask('b', (node) => void node.elect(elected))
+  produce(world, 'bcd', 'bc')
+  produce(world, 'd', 'd')
+
+  // b withdraws its vote, so the rival branch keeps the old producers. Only c knows that a block of it is proposed.
+  world.ask('b', (node) => void node.elect(four))
+  produce(world, 'a', 'aaa')
+  produce(world, 'abc', 'b')
+  produce(world, 'c', 'c')
+
+  // b and a return to the first branch, and show that they know the election to be proposed.
+  produce(world, 'abd', 'b')
+  produce(world, 'a', 'a')
+
+  // Under the earlier rules, the new producers now take over the first branch, and the old ones finish the rival.
+  world.partition(['a', ...elected], ['b', 'c', 'd'])
+  world.pass(24)
+}
+
+test('an election during a fork makes only one branch irreversible', () => {
+  const world = electionWorld({ safeElectionsFrom: 0 })
+
+  electDuringFork(world)
+
+  expectOneChain(world)
+})
+
+test('under the earlier rules, the same election makes two branches irreversible', () => {
+  const world = electionWorld({ safeElectionsFrom: Infinity })
+
+  electDuringFork(world)
+
+  const firstDecidedBy = (id: string): string => present(world.node(id).state.decided[0], 'it has decided')
+  expect(firstDecidedBy('c')).not.toBe(firstDecidedBy('e'))
+})
+
+test('finality resumes if half of the producers have passed the election on another branch', () => {
+  const world = electionWorld({ safeElectionsFrom: 0 })
+  world.ask('b', (node) => void node.elect(elected))
+
+  // b and c build a branch with the election. a and d sign blocks on another branch, up to a greater height than that
+  // of the election, and so cannot confirm that height again.
+  produce(world, 'bc', 'bcbcbcbc')
+  produce(world, 'ad', 'dada')
+
+  expectOneChain(world)
+})
