@@ -1,68 +1,44 @@
 import { expect, test } from 'vitest'
-import { present } from '../../core/index.ts'
+import { auditOf, newAudit } from '../../../test/fixtures/pbft/journal-audit.ts'
 import {
   emptyViewChange,
   keyOf,
-  loseAll,
   pbftWorld,
-  prePrepareOf,
-  propose,
   requestOf,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
-import { Audit, type Contradiction } from './audit.ts'
-import { firstViewOf } from './configuration.ts'
-import type { Durable } from './messages.ts'
+import { signedPrePrepare, signedVote } from '../../../test/fixtures/pbft/pbft-steps.ts'
+import type { PrePrepare } from './messages.ts'
 import { defaultPbftOptions } from './options.ts'
-import { primaryOf } from './quorums.ts'
-import { newViewStatement, signedPhase } from './statements.ts'
+import { newViewStatement } from './statements.ts'
 
-// Goal: when honest replicas decide differently, their journals identify at least f + 1 faulty replicas and no honest
-// one.
-// Method: two of four replicas are faulty, and undo a decision in each of the two possible ways.
+// When honest replicas decide differently, an audit of their journals identifies at least f + 1 faulty replicas. Here
+// two of four are faulty: a, the primary of view 0, and b, the primary of view 1. The tests write and sign their
+// messages.
 //
-// The faulty replicas are a and b, whose messages the test writes and signs itself. a is the primary of view 0, and b
-// of view 1.
-//
-// - `keyOf(world, id)` gives a replica's signing key, and `tell(world, from, to, ...messages)` delivers messages.
-// - `requestOf(world, origin, text)` is a signed request.
-// - `prePrepareOf(world, primary, view, sequence, request)` is a primary's signed proposal.
-
-function newAudit(world: PbftWorld): Audit {
-  // An audit only verifies signatures, so it needs no replica's key.
-  const { env, options } = keyOf(world, '')
-  return new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
-}
-
-/** Audits the journals of the honest replicas, followed by any forged records. */
-function auditOf(
-  world: PbftWorld,
-  honest: readonly string[],
-  forged: readonly Durable[] = [],
-): readonly Contradiction[] {
-  const audit = newAudit(world)
-  for (const id of honest) for (const record of world.disk(id)) audit.add(record)
-  for (const record of forged) audit.add(record)
-  return audit.contradictions
-}
+// `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
+// `deliverAll` delivers those that match its filter. `tell(world, from, to, ...messages)` hands messages straight to a
+// replica. No time passes: `fire(id, 'status')` ends one of a replica's status intervals, at which it reports its
+// progress and resends what may be lost. `requestOf(world, member, text)` signs a member's request.
+// `emptyViewChange(world, signer, view)` asks for a view, and reports nothing as prepared.
 
 /**
  * Makes the honest replica `id` decide a proposal. It gets a prepare from `backup`, the faulty replica that is not the
  * primary, then its own messages, and then commits from both faulty replicas.
  */
-function decide(world: PbftWorld, id: string, proposal: ReturnType<typeof prePrepareOf>, backup: string): void {
-  tell(world, backup, id, signedPhase(keyOf(world, backup), 'prepare', proposal))
+function decide(world: PbftWorld, id: string, proposal: PrePrepare, { backup }: { backup: string }): void {
+  tell(world, backup, id, signedVote(world, backup, 'prepare', proposal))
   world.deliverAll(({ from, to }) => from === id && to === id)
-  for (const by of ['a', 'b']) tell(world, by, id, signedPhase(keyOf(world, by), 'commit', proposal))
+  for (const by of ['a', 'b']) tell(world, by, id, signedVote(world, by, 'commit', proposal))
 }
 
 /** The faulty a and b make c decide its own request at sequence number 1 in view 0. */
 function decideAtC(world: PbftWorld): void {
   const request = requestOf(world, 'c', 'x')
-  const prePrepare = prePrepareOf(world, 'a', 0, 1, request)
+  const prePrepare = signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, request)
   tell(world, 'a', 'c', request, prePrepare)
-  decide(world, 'c', prePrepare, 'b')
+  decide(world, 'c', prePrepare, { backup: 'b' })
 }
 
 /** They then start view 1 as if nothing was prepared, and make d decide another request at the same number. */
@@ -72,27 +48,25 @@ function undoAtD(world: PbftWorld): void {
   tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature })
 
   const request = requestOf(world, 'd', 'y')
-  const prePrepare = prePrepareOf(world, 'b', 1, 1, request)
+  const prePrepare = signedPrePrepare(world, { by: 'b', view: 1, sequence: 1 }, request)
   tell(world, 'b', 'd', request, prePrepare)
-  decide(world, 'd', prePrepare, 'a')
+  decide(world, 'd', prePrepare, { backup: 'a' })
 }
 
 test('detects two votes for the same view and sequence number', () => {
   const world = pbftWorld('abcd')
 
-  for (const [id, text] of [
-    ['c', 'x'],
-    ['d', 'y'],
-  ] as const) {
+  // The primary proposes x to c, and y to d, for the same sequence number.
+  for (const [id, text] of Object.entries({ c: 'x', d: 'y' })) {
     const request = requestOf(world, 'a', text)
-    const proposal = prePrepareOf(world, 'a', 0, 1, request)
+    const proposal = signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, request)
     tell(world, 'a', id, request, proposal)
-    decide(world, id, proposal, 'b')
+    decide(world, id, proposal, { backup: 'b' })
   }
 
-  expect(world.decided.map(({ id, index }) => [id, index])).toEqual([
-    ['c', 1],
-    ['d', 1],
+  expect(world.decided).toMatchObject([
+    { id: 'c', index: 1 },
+    { id: 'd', index: 1 },
   ])
   expect(auditOf(world, ['c', 'd'])).toMatchObject([
     { signer: 'a', first: expect.stringMatching(/^pre-prepare for sequence number 1 in view 0: /) },
@@ -103,7 +77,8 @@ test('detects two votes for the same view and sequence number', () => {
 test.each(['x', 'y'])("a forged vote for %s in a faulty replica's journal hides no evidence", (forgedText) => {
   const world = pbftWorld('abcd')
   // a has really signed both y and z for one sequence number. The audit first sees a vote with the wrong signature.
-  const prePrepareFor = (text: string) => prePrepareOf(world, 'a', 0, 1, requestOf(world, 'a', text))
+  const prePrepareFor = (text: string) =>
+    signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, requestOf(world, 'a', text))
   const y = prePrepareFor('y')
   const z = prePrepareFor('z')
   const forged = { ...prePrepareFor(forgedText), signature: z.signature }
@@ -145,53 +120,4 @@ test('a decision that is lost in a power failure is not evidence', () => {
 
   expect(world.decided.map(({ command }) => command?.origin)).toEqual(['c', 'd'])
   expect(auditOf(world, ['c', 'd'])).toEqual([])
-})
-
-test('honest replicas are never accused, despite message loss, view changes and restarts', () => {
-  const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8 })
-
-  for (const [round, text] of ['u', 'v', 'w', 'x', 'y', 'z'].entries()) {
-    // In each round, a different replica misses a request. The others then change the view, and it restarts.
-    const isolated = present(world.ids[round % 4], 'there are four replicas')
-    const proposer = present(world.ids[(round + 1) % 4], 'there are four replicas')
-    propose(world, proposer, text)
-    world.deliverAll(({ from, to }) => from !== isolated && to !== isolated)
-    loseAll(world)
-
-    for (const id of world.ids) if (id !== isolated) world.ask(id, (pbft) => pbft.resign())
-    world.deliverAll()
-
-    world.crash(isolated)
-    world.start(isolated)
-  }
-
-  expect(world.decided.length).toBeGreaterThan(6)
-  expect(auditOf(world, world.ids)).toEqual([])
-})
-
-test('after a membership change, the audit checks the new primaries and does not require earlier votes to be reported', () => {
-  const world = pbftWorld('abcde')
-  const { env, options } = keyOf(world, '')
-  // Each configuration is a group of replicas, and has its own range of views.
-  const first = { replicas: ['a', 'b', 'c', 'd', 'e'] }
-  const later = { replicas: ['b', 'c', 'd', 'e'] }
-  const groups = new Map([first, later].entries())
-  const audit = new Audit({ env, options, groups })
-  const view = firstViewOf(1)
-  const x = requestOf(world, 'c', 'x')
-  const y = requestOf(world, 'c', 'y')
-
-  // d commits x in the first configuration, and omits it from a view-change message in the next.
-  const before = prePrepareOf(world, 'a', 0, 1, x)
-  const commits = [{ signer: 'd', signature: signedPhase(keyOf(world, 'd'), 'commit', before).signature }]
-  audit.add({ type: 'decided', certificate: { ...before, commits }, request: x })
-  audit.add({ type: 'viewChange', viewChange: emptyViewChange(world, 'd', view + 1) })
-
-  expect(audit.contradictions).toEqual([])
-
-  // The primary of the next configuration assigns one sequence number to two requests.
-  const primary = primaryOf(later, view)
-  for (const request of [x, y])
-    audit.add({ type: 'prePrepared', prePrepare: prePrepareOf(world, primary, view, 1, request), request })
-  expect(audit.contradictions).toMatchObject([{ signer: primary }])
 })

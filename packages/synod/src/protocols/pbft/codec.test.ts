@@ -1,95 +1,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { anyMessage, anyRecord, anyRequest } from '../../../test/fixtures/pbft/arbitrary-messages.ts'
 import { crc32, Malformed, Reader, Writer } from '../../core/index.ts'
 import { pbftCodec } from './codec.ts'
 import { bundleMax, type Durable, type Message, type SingleMessage } from './messages.ts'
 import { executedOf, initialState } from './state.ts'
 
-// Goal: messages and records survive a round trip, and foreign or corrupted bytes either decode or throw `Malformed`.
-// Method: fast-check generates the messages and records from the following descriptions.
-
-const signature = fc.uint8Array({ maxLength: 64 })
-const id = fc.string({ maxLength: 8 })
-const number = fc.maxSafeNat()
-const digest = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => Buffer.from(bytes).toString('hex'))
-const signed = fc.record({ signer: id, signature })
-const few = { maxLength: 3 }
-const proposal = { view: number, sequence: number, digest }
-const request = fc
-  .record({ origin: id, sequence: number, bytes: fc.uint8Array({ maxLength: 20 }), signature })
-  .map(({ origin, sequence, bytes, signature: requestSignature }) => ({
-    type: 'request' as const,
-    command: { origin, sequence, bytes, checksum: crc32(bytes) },
-    content: 'operations' as const,
-    signature: requestSignature,
-  }))
-const prePrepare = fc.record({ type: fc.constant('prePrepare' as const), ...proposal, signature })
-const checkpoint = fc.record({ type: fc.constant('checkpoint' as const), sequence: number, digest, signature })
-const stable = fc.record({ sequence: number, digest, votes: fc.array(signed, few) })
-const prepared = fc.record({ ...proposal, prePrepare: signature, prepares: fc.array(signed, few) })
-const certificate = fc.record({ ...proposal, commits: fc.array(signed, few) })
-const entry = fc.record({ certificate, request: fc.option(request, { nil: undefined }) })
-const viewChange = fc.record({
-  type: fc.constant('viewChange' as const),
-  view: number,
-  signer: id,
-  stable,
-  prepared: fc.array(prepared, few),
-  signature,
-})
-const newView = fc.record({
-  type: fc.constant('newView' as const),
-  view: number,
-  viewChanges: fc.array(viewChange, few),
-  prePrepares: fc.array(prePrepare, few),
-  signature,
-})
-const single: fc.Arbitrary<SingleMessage> = fc.oneof(
-  request,
-  prePrepare,
-  fc.record({ type: fc.constantFrom('prepare' as const, 'commit' as const), ...proposal, signature }),
-  checkpoint,
-  viewChange,
-  newView,
-  fc.record({
-    type: fc.constant('status' as const),
-    view: number,
-    changing: fc.boolean(),
-    decided: number,
-    stable: number,
-  }),
-  fc.record({ type: fc.constant('stabilized' as const), stable }),
-  fc.record({
-    type: fc.constant('vouch' as const),
-    index: number,
-    digest,
-    vouchers: fc.array(signed, few),
-    asks: fc.boolean(),
-  }),
-  fc.record({ type: fc.constant('fetch' as const), after: number }),
-  fc.record({ type: fc.constant('fetchRequest' as const), sequence: number, digest }),
-  fc.record({ type: fc.constant('entries' as const), entries: fc.array(entry, few) }),
-)
-const message: fc.Arbitrary<Message> = fc.oneof(
-  single,
-  fc.record({
-    type: fc.constant('bundle' as const),
-    messages: fc.array(single, few),
-  }),
-)
-const record: fc.Arbitrary<Durable> = fc.oneof(
-  fc.record({
-    type: fc.constant('prePrepared' as const),
-    prePrepare,
-    request: fc.option(request, { nil: undefined }),
-  }),
-  fc.record({ type: fc.constant('prepared' as const), certificate: prepared }),
-  fc.record({ type: fc.constant('decided' as const), certificate, request: fc.option(request, { nil: undefined }) }),
-  fc.record({ type: fc.constant('checkpoint' as const), checkpoint }),
-  fc.record({ type: fc.constant('stable' as const), stable }),
-  fc.record({ type: fc.constant('viewChange' as const), viewChange }),
-  fc.record({ type: fc.constant('newView' as const), newView }),
-)
+// PBFT's messages and journal records survive a round trip, and invalid bytes throw only `Malformed`. fast-check
+// generates the messages and records.
 
 /** An encoded message or record. `control` has its fields, and `payload` the bytes of its commands. */
 type Bytes = readonly [control: Uint8Array, payload: Uint8Array]
@@ -108,6 +26,7 @@ function recordBytes(written: Durable): Bytes {
   return bytesOf((out) => pbftCodec.record(written, out))
 }
 
+/** Passes if `read` either decodes the bytes or throws `Malformed`. Fails on any other error. */
 function expectDecodedOrMalformed(read: (input: Reader) => unknown, [control, payload]: Bytes): void {
   try {
     read(new Reader(control, payload, crc32))
@@ -118,7 +37,7 @@ function expectDecodedOrMalformed(read: (input: Reader) => unknown, [control, pa
 
 test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (sent, written) => {
+    fc.property(anyMessage, anyRecord, (sent, written) => {
       const messageInput = new Reader(...messageBytes(sent), crc32)
       const recordInput = new Reader(...recordBytes(written), crc32)
 
@@ -155,6 +74,7 @@ test('an offer inside a bundle is malformed, because it would be installed witho
 })
 
 test('signature size is limited, because replicas forward request signatures without verifying them', () => {
+  // The limit is 256 bytes.
   const bytes = messageBytes({
     type: 'checkpoint',
     sequence: 1,
@@ -166,12 +86,13 @@ test('signature size is limited, because replicas forward request signatures wit
 })
 
 test('a decoded request does not retain its frame', () => {
-  const bytes = messageBytes({ type: 'bundle', messages: fc.sample(request, 5) })
+  const bytes = messageBytes({ type: 'bundle', messages: fc.sample(anyRequest, 5) })
 
   const bundle = pbftCodec.readMessage(new Reader(...bytes, crc32))
 
   const messages = bundle.type === 'bundle' ? bundle.messages : []
   const commands = messages.flatMap((decoded) => ('command' in decoded ? [decoded.command] : []))
+  // A command that was a view into the frame would have a buffer that is longer than itself.
   const extraBytes = commands.map((command) => command.bytes.buffer.byteLength - command.bytes.length)
   expect(extraBytes).toEqual([0, 0, 0, 0, 0])
 })
@@ -190,8 +111,11 @@ test('random bytes either decode or throw Malformed', () => {
 })
 
 test('corrupted messages and records either decode or throw Malformed', () => {
+  const anyOffset = fc.nat()
+  const anyByte = fc.nat(255)
+
   fc.assert(
-    fc.property(message, record, fc.nat(), fc.nat(255), (sent, written, at, value) => {
+    fc.property(anyMessage, anyRecord, anyOffset, anyByte, (sent, written, at, value) => {
       const withChangedByte = ([control, payload]: Bytes): Bytes => [control.with(at % control.length, value), payload]
 
       expectDecodedOrMalformed((input) => pbftCodec.readMessage(input), withChangedByte(messageBytes(sent)))

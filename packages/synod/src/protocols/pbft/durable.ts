@@ -36,6 +36,9 @@ import { extendedHistory, nullRequest } from './statements.ts'
 //    because the replica must still find its peers.
 // 2. A `repairing` record with `isAnew` begins the repair. Records after that one are applied as usual.
 // 3. The replica catches up without voting, and a `repaired` record ends the repair.
+//
+// After `fold` come the handling of a gap, and then `apply`, which has the effect of each type of record. The file ends
+// with the functions that copy the persistent state (`durablePart`, `headOf`) and check new records (`assertForward`).
 
 /** Applies a record to the state, both at run time and when replaying the journal. */
 export function fold(pbft: Folding, record: Durable): void {
@@ -167,6 +170,7 @@ function apply(pbft: Folding, record: Durable): void {
         if (sequence <= record.stable.sequence) delete state.slots[sequence]
       return
     case 'viewChange':
+      // The view advances as soon as the replica asks for it. `changing` stays set until that view starts.
       state.view = record.viewChange.view
       state.changing = record.viewChange
       return
@@ -405,6 +409,7 @@ export function headOf(state: PbftState): Head {
   const slots: HeadSlot[] = []
   for (const [key, { accepted, prepared, requests }] of Object.entries(state.slots)) {
     const sequence = Number(key)
+    // Keep only the undecided slots in which this replica has voted.
     if (sequence <= decided || (accepted === undefined && prepared === undefined)) continue
     const storedRequests = Object.entries(requests).map(([digest, request]) => ({ digest, request }))
     slots.push({ sequence, accepted, prepared, requests: storedRequests })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { inFlight, loseAll, pbftWorld, propose, requestOf, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { passStatusIntervals, requestNextView } from '../../../test/fixtures/pbft/pbft-steps.ts'
 import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 
 // Goal: a backup blames the primary only for a request that the primary has been sent, and does blame it for those.
@@ -72,13 +73,13 @@ test('a request that was sent to one primary is sent to the next before it is ti
   world.node('c').env.backlog = () => 1
   tell(world, 'd', 'c', requestOf(world, 'd', largeText))
   // In the fourth interval, c forwards the request to a.
-  for (let i = 0; i < 4; i++) world.fire('c', 'status')
+  passStatusIntervals(world, 'c', 4)
   loseAll(world)
 
   // b becomes the primary, and another four intervals pass.
-  for (const id of ['a', 'b']) world.ask(id, (pbft) => pbft.resign())
+  requestNextView(world, 'a', 'b')
   world.deliverAll()
-  for (let i = 0; i < 4; i++) world.fire('c', 'status')
+  passStatusIntervals(world, 'c', 4)
 
   expect(world.node('c').state.view).toBe(1)
   expect(world.underWay.filter(({ message }) => message.type === 'request')).toMatchObject([{ to: 'b' }])
@@ -93,7 +94,7 @@ test('a request that is withheld or has no predecessor does not make the primary
   tell(world, 'd', 'b', requestOf(world, 'd', largeText))
   // c's request number 2 is pipelined behind its number 1, which never arrives.
   tell(world, 'c', 'b', { ...requestOf(world, 'c', 'x', 2), after: 1 })
-  for (let i = 0; i < 3; i++) world.fire('b', 'status')
+  passStatusIntervals(world, 'b', 3)
 
   // `pace.waited` adds up the intervals of waiting that b blames on the primary.
   expect(world.node('b').state.pace.waited).toBe(0)
@@ -103,7 +104,7 @@ test('a backup stops timing a request once another one with the same number is e
   const world = pbftWorld('abcd')
   tell(world, 'd', 'b', requestOf(world, 'd', 'one'))
   tell(world, 'd', 'a', requestOf(world, 'd', 'another'))
-  for (let i = 0; i < 2; i++) world.fire('b', 'status')
+  passStatusIntervals(world, 'b', 2)
   expect(world.timers('b')).toContain('viewChange')
 
   world.deliverAll()

@@ -40,6 +40,7 @@ export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
   const chosen = new Map<Sequence, { readonly view: number; readonly digest: Digest }>()
   let last = stable.sequence
   for (const { sequence, view, digest } of viewChanges.flatMap(({ prepared }) => prepared)) {
+    // Views start at 0, so with -1 the first certificate for a sequence number is always taken.
     if (view > (chosen.get(sequence)?.view ?? -1)) chosen.set(sequence, { view, digest })
     last = Math.max(last, sequence)
   }
@@ -77,6 +78,7 @@ export function beginView(pbft: PbftContext): void {
 
   const received = Object.values(state.viewChanges).filter((message) => message.view === view)
   const withKnownRequests = received.filter((message) => hasRequests(pbft, message))
+  // `waitedFor` is the last view in which `stopWaitingForOthers` has ended the wait.
   const isWaitOver = state.waitedFor >= view
   const usable = isWaitOver ? received : withKnownRequests
   if (usable.length < quorumOf(state)) return

@@ -243,6 +243,7 @@ export function onPrepare(pbft: PbftContext, message: Prepare, from: NodeId): vo
 
   const slot = slotAt(state, sequence)
   const isAlreadyPrepared = slot.prepared?.view === view
+  // Views start at 0, so -1 stands for no earlier prepare from this backup.
   const isRepeatedOrOlder = (slot.prepares[from]?.view ?? -1) >= view
   if (isAlreadyPrepared || isRepeatedOrOlder) return
   if (!isAuthentic(pbft, 'prepare', message, from)) return

@@ -1,12 +1,6 @@
 import { expect, test } from 'vitest'
-import {
-  pbftWorld,
-  prePrepareOf,
-  propose,
-  requestOf,
-  tell,
-  type PbftWorld,
-} from '../../../test/fixtures/pbft/pbft-world.ts'
+import { pbftWorld, propose, requestOf, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { signedPrePrepare } from '../../../test/fixtures/pbft/pbft-steps.ts'
 
 // Goal: a primary that responds just before the timeout is replaced, but one that is only as slow as the others is not.
 // Method: there is no clock. Time is counted in status intervals, and one passes whenever the tests fire the `status`
@@ -85,8 +79,7 @@ test('backups time an ignored request even while the primary keeps ordering its 
   // In each status interval, the faulty primary orders one request of its own, and sends the next.
   for (let sequence = 1; sequence <= 6; sequence++) {
     if (sequence === 3) propose(world, 'b', 'ignored')
-    const view = 0
-    const prePrepare = prePrepareOf(world, 'a', view, sequence, primaryRequest(sequence))
+    const prePrepare = signedPrePrepare(world, { by: 'a', view: 0, sequence }, primaryRequest(sequence))
     for (const id of backups) tell(world, 'a', id, prePrepare, primaryRequest(sequence + 1))
     world.deliverAll(({ to }) => to !== 'a')
     for (const id of backups) world.fire(id, 'status')

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { inFlight, loseAll, pbftWorld, propose, requestOf, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { passStatusIntervals } from '../../../test/fixtures/pbft/pbft-steps.ts'
 import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { Request } from './messages.ts'
 import { queueOf } from './pipelining.ts'
@@ -13,7 +14,7 @@ import { queueOf } from './pipelining.ts'
 // `propose(world, member, text, number)` returns whether the member has sent the request with that number.
 
 /** The distant member d has three requests in flight. */
-function pipelining(): PbftWorld {
+function withThreeInFlight(): PbftWorld {
   const world = pbftWorld('abcd')
   // A member pipelines only if its round trips take a significant time.
   world.node('d').env.roundTrip = () => 10
@@ -30,7 +31,7 @@ function executed(world: PbftWorld): (number | undefined)[] {
 }
 
 test('the primary orders pipelined requests in turn, whichever arrives first', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
 
   tell(world, 'd', 'a', pipelined(world, 3), plain(world, 1), pipelined(world, 2))
   expect(world.node('a').state.lastOrdered).toBe(3)
@@ -42,11 +43,11 @@ test('the primary orders pipelined requests in turn, whichever arrives first', (
 })
 
 test('late requests are resent together, and pause the pipeline for a while', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
   loseAll(world)
 
   // A request is late, and so is resent, after two status intervals.
-  for (let i = 0; i < 2; i++) world.fire('d', 'status')
+  passStatusIntervals(world, 'd', 2)
   world.deliverAll()
   expect(executed(world)).toEqual([1, 2, 3])
 
@@ -55,14 +56,14 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
   // The pause lasts 100 status intervals.
-  for (let i = 0; i < 100; i++) world.fire('d', 'status')
+  passStatusIntervals(world, 'd', 100)
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
 
 // A request in d's name with a higher number was signed by another process with d's key. A request is executed only if
 // its number exceeds the member's last one, so one that is queued behind it could never be executed.
 test('no request is pipelined behind a higher number that a peer has forwarded', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
   world.deliverAll()
 
   tell(world, 'c', 'd', plain(world, 1000))
@@ -73,7 +74,7 @@ test('no request is pipelined behind a higher number that a peer has forwarded',
 // A faulty primary could otherwise skip the same operation forever, while the backups see steady progress. With only
 // one request in flight, the view-change timer covers every request.
 test('a skipped request pauses the pipeline', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
 
   // Request 2 reaches the primary first, without the note that it follows request 1.
   tell(world, 'c', 'a', plain(world, 2))
@@ -88,14 +89,14 @@ test('a skipped request pauses the pipeline', () => {
 // Metadata, such as a member's contact, is never pipelined, because the member is not told when it is executed. If the
 // commands did not pause for it, a busy member could never publish it.
 test('the pipeline drains for metadata, and no command follows metadata', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
 
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 4)).toBe(false))
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
   world.deliverAll()
   // The refused metadata has paused the pipeline for two status intervals.
-  for (let i = 0; i < 2; i++) world.fire('d', 'status')
+  passStatusIntervals(world, 'd', 2)
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 6)).toBe(true))
   expect(propose(world, 'd', 'x', 7)).toBe(false)
 })
@@ -119,13 +120,13 @@ test('a queue is bounded, and only its own member can add to it', () => {
 // A backup runs a timer for one request of each member, and replaces a primary that does not order it in time. If d's
 // pipeline could keep that request waiting, a faulty d could get a correct primary replaced.
 test('a faulty member cannot keep the request that backups time behind its pipeline', () => {
-  const world = pipelining()
+  const world = withThreeInFlight()
   // The primary orders d's three requests, but no votes arrive, so none is executed yet.
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
 
   // d sends request 100 only to b, which forwards it after two status intervals.
   tell(world, 'd', 'b', plain(world, 100))
-  for (let i = 0; i < 2; i++) world.fire('b', 'status')
+  passStatusIntervals(world, 'b', 2)
   expect(inFlight(world, 'request')).toEqual([plain(world, 100)])
 
   // The primary orders it, although d tries to continue its pipeline.

@@ -32,17 +32,18 @@ function largeWorld(): PbftWorld {
   return world
 }
 
-/**
- * The primary assigns this sequence number to its own request of `length` bytes, and tells the replicas in `to`.
- * `commandNumber` is the request's number among those of the primary.
- */
-function order(
-  world: PbftWorld,
-  sequence: number,
-  length: number,
-  to: readonly string[],
-  commandNumber = sequence,
-): void {
+interface Proposal {
+  readonly sequence: number
+  /** The size of the request. Default: the maximum. */
+  readonly length?: number
+  /** The backups that get the request and its pre-prepare. */
+  readonly to: readonly string[]
+  /** The request's number among those of the primary. Default: `sequence`. */
+  readonly commandNumber?: number
+}
+
+/** The primary assigns a sequence number to a request of its own. */
+function order(world: PbftWorld, { sequence, length = requestBytesMax, to, commandNumber = sequence }: Proposal): void {
   const { options, env: port } = keyOf(world, 'a')
   const env = { ...port, digest }
   const command = { ...requestOf(world, 'a', '', commandNumber).command, bytes: zeros.subarray(0, length) }
@@ -58,12 +59,12 @@ function order(
 }
 
 test.each([
-  [requestBytesMax, 4],
-  [requestBytesMax + 1, 0],
-])('a request of %i bytes gets %i prepares from a backup', (length, prepares) => {
+  { length: requestBytesMax, prepares: 4 },
+  { length: requestBytesMax + 1, prepares: 0 },
+])('a request of $length bytes gets $prepares prepares from a backup', ({ length, prepares }) => {
   const world = largeWorld()
 
-  order(world, 1, length, ['b'])
+  order(world, { sequence: 1, length, to: ['b'] })
 
   expect(inFlight(world, 'prepare')).toHaveLength(prepares)
 })
@@ -73,7 +74,8 @@ test('after an undecided sequence number, a backup stores four maximum-size requ
   const backups = ['b', 'c', 'd']
 
   // The primary skips sequence number 1, so nothing can be executed.
-  for (let sequence = 2; sequence <= 7; sequence++) order(world, sequence, requestBytesMax, backups)
+  for (let sequence = 2; sequence <= 7; sequence++) order(world, { sequence, to: backups })
+  // b's slot for a sequence number holds a request if b has `accepted` its pre-prepare, or that has at least `arrived`.
   const holding = Object.entries(world.node('b').state.slots).filter(
     ([, { accepted, arrived }]) => accepted !== undefined || arrived !== undefined,
   )
@@ -82,8 +84,8 @@ test('after an undecided sequence number, a backup stores four maximum-size requ
   // The primary then fills the gap with a small request. A backup has room for request 6 only once earlier ones are
   // decided, so the primary repeats it. Request 7 needs no repetition, because the backups kept it as a's newest.
   for (let round = 0; round < 3; round++) {
-    order(world, 1, 10, backups)
-    order(world, 6, requestBytesMax, backups)
+    order(world, { sequence: 1, length: 10, to: backups })
+    order(world, { sequence: 6, to: backups })
     world.deliverAll(({ to }) => to !== 'a')
   }
   expect(decidedOf(world.node('b').state)).toBe(7)
@@ -91,7 +93,7 @@ test('after an undecided sequence number, a backup stores four maximum-size requ
 
 test('a replica that repeatedly fetches a large request gets it at most twice per status interval', () => {
   const world = largeWorld()
-  order(world, 1, requestBytesMax, ['b', 'c', 'd'])
+  order(world, { sequence: 1, to: ['b', 'c', 'd'] })
   world.deliverAll(({ to }) => to !== 'a')
   const requestDigest = present(world.node('b').state.log[0], 'b has decided the request').certificate.digest
 
@@ -113,9 +115,8 @@ test('a replica that repeatedly fetches a large request gets it at most twice pe
 test('a request deferred by the size limit is prepared once a snapshot covers the earlier ones', () => {
   const world = largeWorld()
   // Four requests use up b's room, so it defers the one for sequence number 2, but keeps it as a's newest.
-  for (const sequence of [3, 4, 5, 6]) order(world, sequence, requestBytesMax, ['b'])
-  const newestCommandNumber = 7
-  order(world, 2, requestBytesMax, ['b'], newestCommandNumber)
+  for (const sequence of [3, 4, 5, 6]) order(world, { sequence, to: ['b'] })
+  order(world, { sequence: 2, to: ['b'], commandNumber: 7 })
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
 

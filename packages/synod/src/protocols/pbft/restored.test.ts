@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
 import { pbftWorld, propose } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { requestNextView } from '../../../test/fixtures/pbft/pbft-steps.ts'
 import { restoredHead } from './restored.ts'
 import { decidedOf, initialState } from './state.ts'
 
@@ -25,7 +26,7 @@ test('restored replicas agree on later requests, even with a view change before 
   expect(decided()).toEqual([2, 2, 2, 2])
 
   // The view changes while the restored state is still the only stable checkpoint.
-  for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
+  requestNextView(world, 'b', 'c', 'd')
   world.deliverAll()
   expect(world.ids.map((id) => world.node(id).status.leader)).toEqual(['b', 'b', 'b', 'b'])
 

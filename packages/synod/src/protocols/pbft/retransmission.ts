@@ -50,6 +50,7 @@ const certificateBytes = 512
 /** Called each status interval. Reports progress, resends what may have been lost, and checks on the primary. */
 export function onStatusTimer(pbft: PbftContext): void {
   const { state, env, options } = pbft
+  // Decisions wait for the next record, to save a disk sync. In an idle cluster none follows, so write them now.
   writeRecords(pbft)
   const decided = decidedOf(state)
   const { changing } = state
@@ -101,6 +102,7 @@ export function onStatusTimer(pbft: PbftContext): void {
 function choosePeer({ state, env }: PbftContext, among: readonly NodeId[]): NodeId | undefined {
   if (among.length === 0) return undefined
   const others = state.replicas.filter((id) => id !== env.self)
+  // `state.fetches` counts the intervals in which this replica has fetched, so each one starts at the next peer.
   const first = state.fetches % others.length
   const rotated = [...others.slice(first), ...others.slice(0, first)]
   return rotated.find((id) => among.includes(id))
@@ -228,6 +230,8 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
 
   if (isVoter(state, from)) state.claims[from] = message.decided
   noteWantedView(pbft, message, from)
+
+  // `answered` lists the peers to which we have already responded in this interval.
   if (state.answered.includes(from)) return
   state.answered.push(from)
 

@@ -31,10 +31,14 @@ test('a commit needs the key of the replica that prepared', () => {
   const { signature: prepare } = signedPhase(signingAs('b'), 'prepare', proposal)
   const { signature: commit } = signedPhase(signingAs('b'), 'commit', proposal)
   const { signature: commitOfC } = signedPhase(signingAs('c'), 'commit', proposal)
-  const withKeyOfC = Uint8Array.of(...commitOfC.subarray(0, 32), ...prepare.subarray(32))
+  const keyBytes = 32
+  const keyOfC = commitOfC.subarray(0, keyBytes)
+  const signatureOfB = prepare.subarray(keyBytes)
+  const withKeyOfC = Uint8Array.of(...keyOfC, ...signatureOfB)
+  const tooShort = new Uint8Array(3)
 
   expect(isCommit(commit)).toBe(true)
   expect(isCommit(prepare)).toBe(false)
   expect(isCommit(withKeyOfC)).toBe(false)
-  expect(isCommit(new Uint8Array(3))).toBe(false)
+  expect(isCommit(tooShort)).toBe(false)
 })

@@ -11,17 +11,21 @@ import type { ProofOfStakeOptions } from './options.ts'
 // was taken from validators for not voting.
 
 const four = ['a', 'b', 'c', 'd']
+/** The stake that `StakeWorld` gives each validator. */
 const stake = 32_000_000
+/** How many epochs a network may take to finalize its first blocks. */
+const epochsMax = 40
 
 /** Runs two separate networks with these validators, and returns the first conflict between their final blocks. */
 function conflictBetween(firstSide: string[], secondSide: string[], rules: Partial<ProofOfStakeOptions>): Conflict {
+  // The networks share their keys, so a validator that runs in both signs with the same identity.
   const signatures = new VirtualSignatures()
   const conflictsOf = watchConflicts(rulesFor(four, rules))
 
   const conflicts = [firstSide, secondSide].flatMap((nodes) => {
     const world = new StakeWorld(four, { nodes, signatures, rules })
     const { env, state } = present(world.nodes[0], 'a node runs')
-    world.passUntil(() => state.decided.length > 2, 40)
+    world.passUntil(() => state.decided.length > 2, epochsMax)
     return conflictsOf({ id: env.self, state })
   })
   return present(conflicts[0], 'the networks have finalized apart')

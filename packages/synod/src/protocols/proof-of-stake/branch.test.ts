@@ -27,7 +27,8 @@ const root: TreeEntry<Block, Branch> = {
 }
 const genesisCheckpoint = { epoch: 0, root: genesisBlock.id }
 
-function vote(validator: string, target: string, epoch = 1, source = genesisCheckpoint): Vote {
+/** An unsigned vote for the checkpoint with the block ID `target`. By default, it links the genesis to epoch 1. */
+function vote(validator: string, target: string, { epoch = 1, source = genesisCheckpoint } = {}): Vote {
   return { validator, source, target: { epoch, root: target }, head: target, signature: new Uint8Array() }
 }
 
@@ -47,7 +48,9 @@ test('a block may contain one vote per validator, for the checkpoints of its own
   expect(extend(atSlot2, 3, { votes: [a, b] })?.votes).toEqual([a, b])
   expect(extend(atSlot2, 3, { votes: [a, a] })).toBe(undefined)
   expect(extend(atSlot2, 3, { votes: [vote('a', 'another')] })).toBe(undefined)
-  expect(extend(atSlot2, 3, { votes: [vote('a', '2', 1, { epoch: 0, root: 'another' })] })).toBe(undefined)
+
+  const foreignSource = { epoch: 0, root: 'another' }
+  expect(extend(atSlot2, 3, { votes: [vote('a', '2', { source: foreignSource })] })).toBe(undefined)
 })
 
 test('two thirds of the stake justify a checkpoint when its epoch ends', () => {
@@ -63,6 +66,8 @@ test('pitfall N4: a validator can be slashed only once', () => {
 
   expect(extend(atSlot2, 3, { proofs: [proof] })?.stakes).toEqual({ ...stakes, b: 0 })
   expect(extend(atSlot2, 3, { proofs: [proof, proof] })).toBe(undefined)
+
+  // Votes of two different validators prove nothing.
   expect(extend(atSlot2, 3, { proofs: [[vote('b', '2'), vote('c', 'another')]] })).toBe(undefined)
 
   // Two blocks for one slot are the other kind of evidence.
@@ -81,7 +86,7 @@ test('pitfall N15: only inactive validators lose stake, starting in the fifth ep
 
   // Only a votes in epoch 6.
   const atSlot12 = present(extend(atSlot2, 12), 'epoch 6')
-  const atSlot13 = present(extend(atSlot12, 13, { votes: [vote('a', '12', 6)] }), 'it contains a vote')
+  const atSlot13 = present(extend(atSlot12, 13, { votes: [vote('a', '12', { epoch: 6 })] }), 'it contains a vote')
 
   const { stakes: remaining } = branchIn(8, atSlot13, '13', options)
   expect(remaining['a']).toBeGreaterThan(remaining['b'] ?? 0)
@@ -99,7 +104,7 @@ test('a branch that justifies without finalizing keeps a short list, and still a
   const slow = { ...options, leakQuotient: 2 ** 24 }
   let tip = root
   for (let epoch = 3; epoch <= 30; epoch += 3) {
-    const votes = ['a', 'b', 'c'].map((id) => vote(id, tip.block.id, epoch))
+    const votes = ['a', 'b', 'c'].map((id) => vote(id, tip.block.id, { epoch }))
     const block = { ...genesisBlock, id: `${epoch}`, producer: 'a', slot: 2 * epoch + 1, votes }
     const branch = present(branchAfter(tip, block, slow), 'the genesis block is a justified source')
     tip = { ...branch, block, height: epoch / 3, arrival: epoch / 3 }

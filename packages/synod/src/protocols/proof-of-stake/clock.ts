@@ -60,6 +60,7 @@ function supermajoritySlot(node: Validator): number {
   // Use the stakes at the last decided block, and not those at the head of the chain. The head may be a block from
   // epoch 900. On its branch, all validators seem to have missed hundreds of epochs, and have lost stake as a penalty.
   const { stakes } = lastDecided(node)
+  // The total is at least 1, so that no slot is confirmed when no stake is left.
   const total = Math.max(1, totalOf(stakes))
 
   // The latest slot that each validator has signed something for. A vote shows that its target epoch has begun.

@@ -1,5 +1,6 @@
 import { above, finalize, followBest, type BlockId } from '../../chain/index.ts'
-import { bestHead, withVotesCounted } from './candidates.ts'
+import { bestHead } from './candidates.ts'
+import { withVotesCounted } from './tally.ts'
 import { forgetFutureTimes, isInFuture } from './clock.ts'
 import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './validator.ts'
 

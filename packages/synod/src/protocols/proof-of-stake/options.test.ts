@@ -8,10 +8,12 @@ function worldWith(stakes: Record<string, number>): StakeWorld {
 test('a chain runs with the largest total stake, and draws each validator', () => {
   const world = worldWith({ a: 2 ** 52, b: 2 ** 52 - 1 })
 
-  world.pass(16)
+  const slots = 16
+  world.pass(slots)
 
   // Each slot's producer is drawn by stake. `produced` is the last slot in which a node has produced a block.
-  expect(world.nodes.map(({ state }) => state.produced > 0)).toEqual([true, true])
+  expect(world.node('a').state.produced).toBeGreaterThan(0)
+  expect(world.node('b').state.produced).toBeGreaterThan(0)
   expect(world.node('a').state.decided).not.toEqual([])
 })
 

@@ -34,7 +34,8 @@ test('a block is rejected if a payment was not signed by its sender', () => {
   const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
   const { chain: chainId } = state.ledger
 
-  const isAccepted = (signer: string, amount: number): boolean => {
+  /** Whether a stores a rival of its head block, with a payment from b that `signer` has signed. */
+  const isAccepted = ({ signer, amount }: { signer: string; amount: number }): boolean => {
     const payment = { chain: chainId, from: 'b', to: 'c', amount, sequence: 1, expiry: 100 }
 
     const payments = [signPayment(payment, world.signatures.port(signer))]
@@ -43,6 +44,6 @@ test('a block is rejected if a payment was not signed by its sender', () => {
     return chain.tree.get(rival.id) !== undefined
   }
 
-  expect(isAccepted('c', 1), "c signs b's payment").toBe(false)
-  expect(isAccepted('b', 2), 'b signs its own payment').toBe(true)
+  expect(isAccepted({ signer: 'c', amount: 1 }), "c signs b's payment").toBe(false)
+  expect(isAccepted({ signer: 'b', amount: 2 }), 'b signs its own payment').toBe(true)
 })

@@ -4,7 +4,7 @@ import { branchAtSlot, canContain, hasStake, type Branch } from './branch.ts'
 import { leaderAt } from './duties.ts'
 import { entryOf, type Validator } from './validator.ts'
 import type { Vote } from './vote.ts'
-import { votesFrom } from './voting.ts'
+import { votesFrom } from './received-votes.ts'
 
 /**
  * Produces the block for the current time slot if this validator is the slot's leader, unless it already did so before

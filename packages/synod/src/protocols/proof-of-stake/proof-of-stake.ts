@@ -28,7 +28,8 @@ import { initialState, type ProofOfStakeState } from './state.ts'
 import { isTrustworthy, resumeFromCheckpoint, wasAwayTooLong } from './trust.ts'
 import { hasFinalizedBlock, type ProofOfStakeEnvironment, type Validator } from './validator.ts'
 import { isSigned } from './vote.ts'
-import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, restoreSigned, vote } from './voting.ts'
+import { acceptVote, forgetOldVotes, isKnown, onVote, recordVote } from './received-votes.ts'
+import { restoreSigned, vote } from './voting.ts'
 
 /** A slot has three parts: the leader's block, the votes, and time for both to arrive. */
 const partsPerSlot = 3

@@ -100,12 +100,16 @@ export function initialState(options: ProofOfStakeOptions): ProofOfStakeState {
   }
 }
 
+/** Lists the accounts in a fixed order, so that their hash does not depend on the order of the keys. */
+function sortedByName(amounts: Readonly<Record<NodeId, number>>): [NodeId, number][] {
+  return Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1))
+}
+
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances and stakes. */
 export function genesisOf({ genesis: { time, balances, stakes } }: ProofOfStakeOptions): Block {
-  // Sort the accounts by name, so that the hash does not depend on the order of the keys.
-  const sorted = [balances, stakes].map((amounts) => Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1)))
   // The genesis has no parent, so that field holds a hash of the initial state instead.
-  const parent = sha256(encodeUtf8(JSON.stringify([time, ...sorted])))
+  const initial = JSON.stringify([time, sortedByName(balances), sortedByName(stakes)])
+  const parent = sha256(encodeUtf8(initial))
   const content = { parent, producer: '', slot: 0, payments: [], votes: [], proofs: [], equivocations: [] }
   return { ...content, id: proofOfStakeBlocks.idOf(content), signature: new Uint8Array() }
 }

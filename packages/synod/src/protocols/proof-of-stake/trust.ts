@@ -5,6 +5,9 @@ import type { Checkpoint } from '../../chain/index.ts'
 import { epochOf } from './duties.ts'
 import { lastDecided, type Validator } from './validator.ts'
 
+/** A block's ID is a hash of 64 lowercase hexadecimal digits. */
+const blockIdPattern = /^[\da-f]{64}$/
+
 /** Whether the node's newest block and checkpoint are both more than `absenceMax` epochs old. */
 export function wasAwayTooLong(node: Validator): boolean {
   const { state, chain, options } = node
@@ -20,7 +23,7 @@ export function wasAwayTooLong(node: Validator): boolean {
 /** Whether the checkpoint is well-formed, is not in the future, and may be on the branch that the node has decided. */
 export function isTrustworthy(node: Validator, { epoch, root }: Checkpoint): boolean {
   const { state, chain, options } = node
-  const isWellFormed = Number.isSafeInteger(epoch) && epoch >= 0 && /^[\da-f]{64}$/.test(root)
+  const isWellFormed = Number.isSafeInteger(epoch) && epoch >= 0 && blockIdPattern.test(root)
   if (!isWellFormed || epoch > epochOf(state.slot, options)) return false
 
   // The tree has only the decided blocks and their descendants, so none of its blocks conflicts with a decided one.

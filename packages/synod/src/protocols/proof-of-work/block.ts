@@ -34,7 +34,9 @@ export interface Block extends BlockContent {
 
 const version = 1
 const headerBytes = 80
-const nonceOffset = 76
+/** The nonce is the header's last field, and has four bytes. */
+const nonceOffset = headerBytes - 4
+const blockIdBytes = 32
 /** Minimum encoded size of a payment. */
 const leastPaymentBytes = 40
 
@@ -107,7 +109,7 @@ export function writeBlock({ parent, producer, payments, time, bits, nonce }: Bl
 
 /** The ID is not sent but computed from the content, so that a block cannot claim another block's ID. */
 export function readBlock(input: Reader): Block {
-  const parent = digestOfBytes(Array.from({ length: 32 }, () => input.u8()))
+  const parent = digestOfBytes(Array.from({ length: blockIdBytes }, () => input.u8()))
   const producer = input.text()
   const time = input.u32()
   const bits = input.u32()

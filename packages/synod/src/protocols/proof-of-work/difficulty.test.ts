@@ -47,7 +47,7 @@ class Branches {
   }
 
   /** Adds `length` blocks that are `interval` seconds apart, and returns the last one. */
-  chain(length: number, interval: number, from = this.first): Entry {
+  chain({ length, interval, from = this.first }: { length: number; interval: number; from?: Entry }): Entry {
     let head = from
     for (let i = 0; i < length; i++) head = this.after(head, head.block.time + interval)
     return head
@@ -67,7 +67,7 @@ function ratio(entry: Entry, reference: Entry): number {
 
 test('the target scales with the block interval, and changes only at the end of a period', () => {
   const branches = new Branches()
-  const last = branches.chain(11, 300)
+  const last = branches.chain({ length: 11, interval: 300 })
   expect(ratio(last, branches.first)).toBe(1)
 
   // The first period has only 11 intervals, so it took 11 × 300 s instead of 12 × 600 s. The timestamp of the new block
@@ -75,27 +75,33 @@ test('the target scales with the block interval, and changes only at the end of 
   const anyTime = 4000
   expect(ratio(branches.after(last, anyTime), last)).toBeCloseTo(11 / 24, 2)
   // A second period at twice the intended speed halves the target again.
-  expect(ratio(branches.chain(24, 300), last)).toBeCloseTo(11 / 48, 2)
+  const afterTwoPeriods = branches.chain({ length: 24, interval: 300 })
+  expect(ratio(afterTwoPeriods, last)).toBeCloseTo(11 / 48, 2)
 })
 
 test('pitfall M6: each branch is retargeted from its own timestamps', () => {
   const branches = new Branches()
-  const fork = branches.chain(6, 600)
-  const fast = branches.chain(18, 300, fork)
-  const slow = branches.chain(18, 1200, fork)
+  const fork = branches.chain({ length: 6, interval: 600 })
+  const fast = branches.chain({ length: 18, interval: 300, from: fork })
+  const slow = branches.chain({ length: 18, interval: 1200, from: fork })
 
-  expect(ratio(branches.chain(12, 300, fast), fast)).toBeCloseTo(1 / 2, 2)
-  expect(ratio(branches.chain(12, 1200, slow), slow)).toBeCloseTo(2, 2)
+  // Each branch runs for one more period, at twice or at half the intended speed.
+  const fastLater = branches.chain({ length: rules.period, interval: 300, from: fast })
+  const slowLater = branches.chain({ length: rules.period, interval: 1200, from: slow })
+
+  expect(ratio(fastLater, fast)).toBeCloseTo(1 / 2, 2)
+  expect(ratio(slowLater, slow)).toBeCloseTo(2, 2)
 })
 
 test('pitfall M7: a minority of false timestamps does not control the median of the last eleven', () => {
   const branches = new Branches()
-  let head = branches.chain(6, 600)
+  let head = branches.chain({ length: 6, interval: 600 })
 
-  for (let i = 0; i < 5; i++) head = branches.after(head, 1_000_000)
+  const falseTime = 1_000_000
+  for (let i = 0; i < 5; i++) head = branches.after(head, falseTime)
 
   // The median is the last of the six true timestamps.
-  expect(medianTime(head, branches.tree)).toBe(3600)
+  expect(medianTime(head, branches.tree)).toBe(6 * 600)
 })
 
 // If a period is timed from its own first block, as in Bitcoin, miners can backdate that block, so that every period
@@ -106,7 +112,8 @@ test('pitfall M5: a majority of miners cannot raise the target with a timewarp a
     // Start with a very low target, so that the highest allowed one does not limit its growth.
     const branches = new Branches(0x1d00_ffff)
     let head = branches.first
-    for (let height = 1; height < 24 * 12; height++) {
+    const periods = 12
+    for (let height = 1; height < periods * options.period; height++) {
       const realTime = 600 * height
       // The last block of each period has its true time, and all others the earliest that is allowed.
       const time = (height + 1) % options.period === 0 ? realTime : medianTime(head, branches.tree) + 1

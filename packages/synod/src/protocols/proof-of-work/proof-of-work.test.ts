@@ -19,6 +19,7 @@ function lateStart(): ManualWorld<ProofOfWork, Message, Durable> {
   )
 
   world.crash('newcomer')
+  // Firing the timer `mined` makes a node find its next block.
   for (let height = 1; height <= 10; height++) world.fire('founder', 'mined')
   world.deliverAll()
 
@@ -49,6 +50,7 @@ test('an announcement of the current head gets no reply', () => {
   const world = lateStart()
   world.deliverAll()
 
+  // The timer `head` makes a node announce its head.
   world.fire('newcomer', 'head')
   world.deliverAll(({ to }) => to === 'founder')
 

@@ -1,0 +1,117 @@
+import { expect, test } from 'vitest'
+import { loseRecords, shortWindow } from '../../../test/fixtures/pbft/lost-records.ts'
+import { pbftWorld, propose, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import type { Snapshot } from './messages.ts'
+import { decidedOf, executedOf, initialState } from './state.ts'
+
+// A replica whose journal has a gap "repairs" itself: it executes the requests again, and does not vote meanwhile.
+// These tests check what it takes from the records after the gap.
+//
+// They replay a journal by hand: `restore` passes a record, `lost` reports the gap, and `start` ends the replay.
+// `checkpoint()` returns the first record of a new journal segment, its "head". `state.first` is the initial
+// membership.
+//
+// `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
+// `deliverAll` delivers those that match its filter. `tell(world, from, to, ...messages)` hands messages straight to a
+// replica. No time passes: `fire(id, 'status')` ends one of a replica's status intervals, at which it reports its
+// progress and resends what may be lost.
+
+test('a repair trusts the newest voters on disk, even after the gap, and rejects snapshots from earlier ones', () => {
+  const world = pbftWorld('abcde', shortWindow)
+  // A snapshot at index 8. `configuration` counts the membership changes before it.
+  const snapshotOf = (voters: string, configuration: number): Snapshot => {
+    const executed = { ...executedOf(initialState(voters.split(''))), configuration }
+    return { id: { index: 8, term: 0, membership: executed.membership }, executed, vouchers: [] }
+  }
+  const beforeRemoval = snapshotOf('abcde', 0)
+  const afterRemoval = snapshotOf('abcd', 1)
+
+  // After the gap, d's journal has a record of a snapshot without e.
+  world.ask('d', (pbft) => {
+    pbft.lost()
+    pbft.restore({ type: 'snapshot', snapshot: afterRemoval, through: 8 })
+    pbft.start()
+  })
+
+  // Each letter of `from` is a replica that offers the snapshot to d. It offers twice, because d first needs offers
+  // from f + 1 = 2 voters to trust the snapshot, and installs it only at a further offer.
+  const decidedAfterOffers = (snapshot: Snapshot, from: string): number => {
+    for (const id of from) tell(world, id, 'd', { type: 'offer', snapshot }, { type: 'offer', snapshot })
+    return world.node('d').status.decided
+  }
+
+  // A snapshot from the earlier configuration is rejected.
+  expect(decidedAfterOffers(beforeRemoval, 'ab')).toBe(0)
+  // The removed e does not count, so the second voter is b.
+  expect(decidedAfterOffers(afterRemoval, 'ae')).toBe(0)
+  expect(decidedAfterOffers(afterRemoval, 'b')).toBe(8)
+})
+
+test('a repair takes the initial membership from a segment head after the gap, and replays from the first request', () => {
+  const world = pbftWorld('abcd', shortWindow)
+  world.node('d').state.first = initialState(world.ids).membership
+  propose(world, 'b', 'x')
+  world.deliverAll()
+  const head = world.node('d').checkpoint()
+
+  // d loses everything, and then finds a segment head after the gap.
+  world.ask('d', (pbft) => {
+    pbft.state.first = undefined
+    pbft.lost()
+    pbft.restore(head)
+    pbft.start()
+  })
+
+  // The replicas exchange their status, from which d catches up.
+  for (const id of world.ids) world.fire(id, 'status')
+  world.deliverAll()
+  world.fire('d', 'status')
+  world.deliverAll()
+
+  expect(world.node('d').status).toMatchObject({ decided: 1, repairing: true })
+})
+
+test('a repair uses the newest peer addresses on disk until execution has caught up with them', () => {
+  const world = pbftWorld('abcd', shortWindow)
+  const { state } = world.node('d')
+  state.first = initialState(world.ids).membership
+  // b publishes a new address, in its request number 1.
+  world.ask('b', (pbft) => pbft.publishContact('moved', 1))
+  world.deliverAll()
+  const head = world.node('d').checkpoint()
+
+  // d starts over, and only the segment head after the gap has b's new address.
+  world.ask('d', (pbft) => {
+    pbft.state.membership = initialState(world.ids).membership
+    pbft.lost()
+    pbft.restore(head)
+    pbft.start()
+  })
+
+  const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
+  expect(decidedOf(state)).toBe(0)
+  expect(contactOfB()).toBe('moved')
+
+  // Once d has executed a later change of address, that one replaces the address from the head.
+  world.ask('b', (pbft) => pbft.publishContact('moved again', 2))
+  propose(world, 'd', '')
+  for (let round = 0; round < 3; round++) {
+    for (const id of world.ids) world.fire(id, 'status')
+    world.deliverAll()
+  }
+  expect(world.node('d').status.repairing).toBe(true)
+  expect(contactOfB()).toBe('moved again')
+})
+
+test('a segment that starts during a repair records the repair', () => {
+  const world = pbftWorld('abcd', shortWindow)
+  loseRecords(world, 'd')
+
+  const head = world.node('d').checkpoint()
+  // Replay only this head, into a replica that knows nothing.
+  const reader = pbftWorld('abcd', shortWindow).node('d')
+  reader.state = initialState([])
+  reader.restore(head)
+
+  expect(reader.status).toMatchObject({ repairing: true, unrepairable: false })
+})

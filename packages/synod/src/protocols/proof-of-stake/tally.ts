@@ -1,0 +1,74 @@
+import type { BlockId, Checkpoint, TreeEntry } from '../../chain/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Block } from './block.ts'
+import { branchIn, latestJustified, totalOf, type Branch } from './branch.ts'
+import { epochOf } from './duties.ts'
+import type { Candidates } from './state.ts'
+import { tipsOf } from './strands.ts'
+import { entryOf, type Validator } from './validator.ts'
+
+// Gathers the inputs of the fork choice: the latest justified checkpoint, and the weight of each vote. A checkpoint is
+// "justified" once two thirds of the stake have voted for it, and its `root` is the ID of its block. The "candidates" are
+// the blocks that the fork choice searches, and a "tip" is one without children.
+
+/**
+ * Votes are counted when an epoch ends, and a block's votes can still count at the end of the following epoch. So all
+ * of them have been counted once the second epoch after the block's own has begun.
+ */
+export const epochsToCount = 2
+
+/**
+ * Returns the state of the branch that ends in this block, with the votes of all epochs that have ended counted. The
+ * entry itself has only the counts as of the block's own slot.
+ */
+export function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
+  const lastEpoch = ownEpochOf(entry) + epochsToCount
+  return branchIn(Math.min(epochOf(state.slot, options), lastEpoch), entry, entry.block.id, options)
+}
+
+/** The epoch of the block. */
+export function ownEpochOf({ checkpoints }: TreeEntry<Block, Branch>): number {
+  // An entry has two checkpoints: [0] is that of the previous epoch, and [1] that of the block's own.
+  return checkpoints[1].epoch
+}
+
+/** The checkpoints and weights that the fork choice uses. */
+export interface Tally {
+  /** The latest checkpoint that each tip has justified. */
+  readonly tips: ReadonlyMap<BlockId, Checkpoint>
+  /** The latest of those checkpoints. */
+  readonly justified: Checkpoint
+  /** The weight of each validator's vote. */
+  readonly stakes: Readonly<Record<NodeId, number>>
+  /** Extra weight for the current slot's block, if that block arrived on time. */
+  readonly boost: { readonly root: BlockId; readonly weight: number } | undefined
+}
+
+export function tallyOf(node: Validator, candidates: Candidates): Tally {
+  const { state, options } = node
+
+  // Votes take effect when their epoch ends, even if no later block exists yet.
+  const tips = new Map<BlockId, Checkpoint>()
+  for (const tip of tipsOf(candidates)) tips.set(tip, latestJustified(withVotesCounted(node, entryOf(node, tip))))
+  const justified = [...tips.values()].reduce(laterCheckpoint)
+
+  const stakes = { ...entryOf(node, justified.root).stakes }
+  // `state.proofs` has the validators that were caught casting conflicting votes. Their votes have no weight.
+  for (const validator in state.proofs) stakes[validator] = 0
+
+  // The boost is a share of the "committee": the stake that votes in an average slot.
+  const committee = totalOf(stakes) / options.slotsPerEpoch
+  const boost =
+    state.timely?.slot === state.slot ? { root: state.timely.root, weight: committee * options.boost } : undefined
+  return { tips, justified, stakes, boost }
+}
+
+/**
+ * The checkpoint of the later epoch. Two branches can justify the same epoch after a long partition: on each branch,
+ * the absent validators lose their stake until the others have two thirds. The larger ID then wins, so that all nodes
+ * choose the same checkpoint.
+ */
+function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
+  if (first.epoch !== second.epoch) return first.epoch > second.epoch ? first : second
+  return first.root > second.root ? first : second
+}
