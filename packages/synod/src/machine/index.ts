@@ -55,19 +55,20 @@ export {
   type Rules,
   type RulesInForce,
 } from './log/levels.ts'
-export type { ClockNote, ContentNote, Digest, DigestDetails, Note, Operation, VotesNote } from './log/operations.ts'
+export type { ClockNote, ContentNote, Note, VotesNote } from './log/notes.ts'
+export type { Digest, DigestDetails, Operation } from './log/operations.ts'
 export type { CallIdentity, CommandOperation, RunOperation } from './log/operations.ts'
 export { readTexts, writeTexts } from './log/fields.ts'
-export { readCommand, writeCommand } from './log/plain-encoding.ts'
+export { readCommand, writeCommand } from './log/plain-command.ts'
 export { readUntrustedEntry } from './log/untrusted-entry.ts'
 
 // Timers, idempotency keys, events and clients
 export { isClientCall, type ClientCall } from './system/clients.ts'
 export { isPosition, type LoggedEvent } from './system/event-log.ts'
-export { fingerprintOf } from './system/keys.ts'
+export { fingerprintOf } from './system/command-identity.ts'
 export { clockMax, isName, type SystemLimits } from './system/limits.ts'
 export { hashOf } from './system/pages.ts'
-export type { TimedRow } from './system/timed-table.ts'
+export type { TimedRow } from './system/row-text.ts'
 export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from './system/timer-tables.ts'
 
 // Commands that run on the leader alone

@@ -5,14 +5,17 @@ import { Admission } from './admission.ts'
 // An overloaded leader shares its engine among the members. A member that others have overtaken three times gets the
 // next free capacity, which is called its turn.
 
+const electionTimeout = 1000
+const roundTrip = 300
+
 /** A leader's `Admission`, with an engine that has capacity for `free` commands. */
 class Leader {
   free = 0
   now = 0
   private readonly admission = new Admission({
     ports: { clock: { now: () => this.now } },
-    options: { electionTimeout: 1000 },
-    links: { roundTrip: () => 300 },
+    options: { electionTimeout },
+    links: { roundTrip: () => roundTrip },
     engine: { propose: () => this.takeCapacity() },
   } as never)
 
@@ -32,17 +35,17 @@ class Leader {
    * In each round, capacity for one command becomes free, and the members try in this order. Returns the winners of all
    * rounds as one string.
    */
-  compete(rounds: number, ...origins: string[]): string {
+  compete({ rounds, origins }: { rounds: number; origins: string[] }): string {
     return Array.from({ length: rounds }, () => {
       this.free = 1
-      this.now += 300
+      this.now += roundTrip
       return this.offer(...origins)
     }).join('')
   }
 }
 
 test('members that keep being overtaken get their turn', () => {
-  const winners = new Leader().compete(7, 'a', 'b', 'c')
+  const winners = new Leader().compete({ rounds: 7, origins: ['a', 'b', 'c'] })
 
   // Member a always asks first. In round 1, b and c begin to wait, and in rounds 2 to 4 they are overtaken. Then each
   // of them gets a round.
@@ -51,11 +54,11 @@ test('members that keep being overtaken get their turn', () => {
 
 test('a member that fails while it is next delays the others for one timeout and a round trip', () => {
   const leader = new Leader()
-  leader.compete(4, 'a', 'b')
+  leader.compete({ rounds: 4, origins: ['a', 'b'] })
 
   // It is b's turn, but b no longer tries. Four rounds take 1,200 ms, and the wait ends after 1,300 ms.
-  expect(leader.compete(4, 'a')).toBe('')
-  expect(leader.compete(2, 'a')).toBe('aa')
+  expect(leader.compete({ rounds: 4, origins: ['a'] })).toBe('')
+  expect(leader.compete({ rounds: 2, origins: ['a'] })).toBe('aa')
 })
 
 test('nobody gets a turn if all were refused, as during a handover', () => {
@@ -68,7 +71,7 @@ test('nobody gets a turn if all were refused, as during a handover', () => {
 
 test('turns end with the overload', () => {
   const leader = new Leader()
-  leader.compete(4, 'a', 'b')
+  leader.compete({ rounds: 4, origins: ['a', 'b'] })
 
   leader.free = Infinity
   // The others wait until b has had its turn. Those refusals must not earn them turns of their own.

@@ -63,6 +63,8 @@ const ended: ApplyStage = { type: 'ended' }
  * - `installing`: a snapshot is being loaded.
  * - `ended`: the member is shutting down, and applies nothing more.
  *
+ * A _tick_ is one turn of the event loop. The _host_ is the program that runs the member, and `core.hooks` calls it.
+ *
  * Any call into the state machine may halt the member. That is why the code so often checks `state.runsEngine`, which
  * is false from then on.
  */
@@ -105,6 +107,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (this.core.state.stage.type === 'idle') this.core.state.enterStage(ended)
   }
 
+  /** Goes on to `ended` if `end` was called meanwhile. That stage can be entered only from `idle`. */
   private becomeIdle(): void {
     const { state } = this.core
     state.enterStage(idle)
@@ -200,6 +203,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     const { state, machine, options, applyTime } = this.core
     const { proposals } = this.parts
 
+    // This runs for every entry, so the message is built only if the check fails.
     if (index !== state.applied + 1) assert(false, `decisions are applied in order: ${index} after ${state.applied}`)
 
     if (term > this.lastTerm) {

@@ -44,6 +44,7 @@ export function writeOperationAt(target: Uint8Array, offset: number, operation: 
 function sizeAt(bytes: Uint8Array, offset: number): number {
   const low = (bytes[offset] ?? 0) | ((bytes[offset + 1] ?? 0) << 8)
   const high = (bytes[offset + 2] ?? 0) | ((bytes[offset + 3] ?? 0) << 8)
+  // A shift by 16 could set the sign bit, so the high half is multiplied instead.
   return lengthBytes + low + high * 0x1_0000
 }
 

@@ -84,9 +84,9 @@ export interface Departure {
  * instead, as long as the links and the consensus engine keep up. The links report a round trip of 0 for a nearby
  * member.
  *
- * The caller asks for the `nextDeparture`, and reports each decision to `commandDecided`. From the decisions, this
- * class learns two limits: the spacing, which is the time between two commands, and the window, which is the bytes in
- * flight.
+ * A command's _departure_ is the moment at which it is proposed. The caller asks for the `nextDeparture`, and reports
+ * each decision to `commandDecided`. From the decisions, this class learns two limits: the spacing, which is the time
+ * between two commands, and the window, which is the bytes in flight.
  *
  * A command's `receiver` is the member that it is handed to. That is the leader, except in a Byzantine cluster, where
  * each member hands its commands to its own engine.

@@ -4,6 +4,9 @@ import type { MemberCore } from './member-core.ts'
 import { defaultMemberOptions } from './options.ts'
 import { Proposals } from './proposals.ts'
 
+// `Proposals` collects submitted _operations_, packs them into one _command_ at each `flush`, and forwards that to the
+// leader. `repeat` sends the commands again whose response is overdue.
+
 /** Returns the `Proposals` of a follower on a minimal core, in which `parts` replace the defaults. */
 function followerProposals(parts: object): Proposals<undefined> {
   let sequence = 0
@@ -50,14 +53,17 @@ test('each command has one preface, however many operations it has', () => {
   // A preface is an operation that the host puts at the start of each command.
   const proposals = followerProposals({ hooks: { preface: () => ({ operation: Uint8Array.of(0) }) } })
 
+  const operations = [Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)]
   // The preface counts as an outstanding operation too.
-  for (const operation of [1, 2, 3]) proposals.submit(Uint8Array.of(operation), undefined)
-  proposals.flush()
-  expect(proposals.outstanding).toBe(4)
+  const outstandingPerCommand = operations.length + 1
 
-  for (const operation of [4, 5, 6]) proposals.submit(Uint8Array.of(operation), undefined)
+  for (const operation of operations) proposals.submit(operation, undefined)
   proposals.flush()
-  expect(proposals.outstanding).toBe(8)
+  expect(proposals.outstanding).toBe(outstandingPerCommand)
+
+  for (const operation of operations) proposals.submit(operation, undefined)
+  proposals.flush()
+  expect(proposals.outstanding).toBe(2 * outstandingPerCommand)
 })
 
 test('an operation that does not fit in a message is rejected', () => {

@@ -112,6 +112,7 @@ export class Reads<Context> implements RequestTracker {
   private readonly overdueRounds = new Map<ReadId, Round>()
   /** On the leader: the followers' rounds, by the ID under which they were passed to the engine. */
   private readonly followerRounds = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
+  /** How many IDs `nextId` has handed out, for this member's rounds and for those of followers. */
   private usedIdCount = 0
   /** The highest ID of a round that the metrics have counted as slow, so that no round is counted twice. */
   private lastSlowId: ReadId = 0

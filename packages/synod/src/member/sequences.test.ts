@@ -4,7 +4,10 @@ import { epochOf, Sequences } from './sequences.ts'
 // Each run of a member numbers its commands within its own epoch. A number is foreign if it can only come from a run
 // that the member has forgotten, because its data directory was reverted.
 
+/** An epoch is a block of this many sequence numbers. */
 const perEpoch = 2 ** 32
+/** The simulated PBFT adversaries forge numbers from here on. */
+const firstForgedNumber = 2 ** 50
 
 test('a run recognizes the numbers of another run with the same or a later epoch', () => {
   const sequences = new Sequences(() => undefined)
@@ -21,14 +24,17 @@ test('a run recognizes the numbers of another run with the same or a later epoch
   expect(sequences.isForeign(used - 1)).toBe(true)
   expect(sequences.isForeign(used + 1)).toBe(true)
   expect(sequences.isForeign(used + perEpoch)).toBe(true)
-  // The simulated PBFT adversaries forge numbers in this range. A forgery says nothing about the data directory.
-  expect(sequences.isForeign(2 ** 50 + 1)).toBe(false)
+  // A forgery says nothing about the data directory.
+  expect(sequences.isForeign(firstForgedNumber + 1)).toBe(false)
 })
 
 test('a long run enters the next epoch only after it has recorded it', () => {
+  // `Sequences` asks for an epoch to be recorded on disk. The test keeps the callback that reports completion.
   const reserved = new Map<number, () => void>()
   const sequences = new Sequences((epoch, done) => reserved.set(epoch, done))
-  sequences.begin(3, 0)
+  const firstEpoch = 3
+  const random = 0
+  sequences.begin(firstEpoch, random)
 
   // Skip to the last quarter of epoch 3, where epoch 4 is reserved, and then to its end.
   Object.assign(sequences, { next: 3.75 * perEpoch })

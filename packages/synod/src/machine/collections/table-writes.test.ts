@@ -46,7 +46,7 @@ function record(store: Store, work: Work): string {
 
   recorderIn(store).record(work, context, writes)
   // The argument lists other texts that must fit into the same log entry. There are none here.
-  return writes.textBeside([])
+  return writes.textIfFitsWith([])
 }
 
 function replay(store: Store, writes: string): void {

@@ -11,7 +11,8 @@
 import { assert, Malformed, Reader, type Writer } from '../../core/index.ts'
 import { isEarlierCommand, readEarlier, undisguised, writeEarlier } from './earlier-encoding.ts'
 import type { Rules } from './levels.ts'
-import { isNote, type Note, type Operation } from './operations.ts'
+import type { Note } from './notes.ts'
+import { isNote, type Operation } from './operations.ts'
 import { encodingOf, encodingOfKind } from './plain-encoding.ts'
 
 /** Writes an operation's kind and fields. `rules` are those of the cluster's level. */

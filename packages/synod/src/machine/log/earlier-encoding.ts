@@ -111,12 +111,14 @@ function writeCommand(command: CommandOperation, text: string, out: Writer): voi
   const isIdentified = (parts & (commandParts.key | commandParts.client)) !== 0
 
   if (isIdentified) out.u8(kinds.identifiedCommand)
-  else out.u8(parts === 0 ? kinds.command : kinds.timedCommand)
+  else if (parts === commandParts.time) out.u8(kinds.timedCommand)
+  else out.u8(kinds.command)
 
   out.u53(command.session)
   out.u53(command.sequence)
   out.u53(command.lowest)
   out.text(text)
+  // For the other two kinds, the kind itself says which parts follow.
   if (isIdentified) out.u8(parts)
   writeParts(out, command)
 }
@@ -165,9 +167,9 @@ function readParts(kind: number, input: Reader): number {
   if (kind === kinds.timedCommand) return commandParts.time
 
   const parts = input.u8()
-  // A key or a client must be present, and no bit above that of the client may be set.
-  const isValid = parts > commandParts.time && parts < 2 * commandParts.client
-  if (!isValid) throw new Malformed(`a command has the invalid flags ${parts}`)
+  const isIdentified = (parts & (commandParts.key | commandParts.client)) !== 0
+  const hasUnknownBits = (parts & ~(commandParts.time | commandParts.key | commandParts.client)) !== 0
+  if (!isIdentified || hasUnknownBits) throw new Malformed(`a command has the invalid flags ${parts}`)
   return parts
 }
 

@@ -9,7 +9,8 @@
  * @module
  */
 import { isInstance } from '../../core/index.ts'
-import type { InputsOperation, Note } from './operations.ts'
+import type { Note } from './notes.ts'
+import type { InputsOperation } from './operations.ts'
 
 type JsonOperation = Note | InputsOperation | { readonly type: 'nothing' }
 type Fields = Readonly<Record<string, unknown>>

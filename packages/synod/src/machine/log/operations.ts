@@ -2,8 +2,9 @@ import type { Index, NodeId } from '../../core/index.ts'
 import type { ExtraSums } from '../digests/extra-sums.ts'
 import type { ClientCall } from '../system/clients.ts'
 import type { CommandKey } from '../system/keys.ts'
-import type { TimedRow } from '../system/timed-table.ts'
+import type { TimedRow } from '../system/row-text.ts'
 import type { CommandRules } from './levels.ts'
+import type { Note } from './notes.ts'
 
 /**
  * What members put into the log, however it is encoded. A log entry is a list of operations from one member, which is
@@ -185,50 +186,6 @@ export interface DigestDetails {
   readonly isCopy: boolean
   /** Whether an earlier comparison has found different states, and no majority has decided between them. */
   readonly isDisputed: boolean
-}
-
-/** A message to the origin's peers. They read it as soon as its entry is decided, even if they have not applied it. */
-export type Note = VotesNote | ContentNote | CompareNote | ClockNote
-
-/** Asks the voters for their wall clocks or, with `time`, responds to the request with this `id`. */
-export interface ClockNote {
-  readonly type: 'clock'
-  readonly id: number
-  readonly time: number | undefined
-}
-
-/** Asks every member to report a digest of its state after this entry. */
-export interface CompareNote {
-  readonly type: 'compare'
-  /**
-   * Some storages keep a running checksum, which they update with each write. If the origin lacks that checksum, it
-   * sets this flag. All members then start their running checksums afresh at this entry, to make them comparable.
-   */
-  readonly resetsSum: boolean
-  /** Whether the origin serves no calls until the comparison is complete. */
-  readonly isUrgent: boolean
-}
-
-/**
- * A command may throw on only some members, so the members vote on whether it counts as rejected. This note has the
- * origin's votes: the commands that it has rejected, and those that it has applied. Each is given by its number, which
- * counts all commands in log order.
- */
-export interface VotesNote {
-  readonly type: 'votes'
-  /** The number of voters that the origin knew. */
-  readonly voters: number
-  readonly rejected: readonly number[]
-  readonly applied: readonly number[]
-}
-
-/** Adds further checksums to the origin's digest with this `index` and `sum`, if that digest has no `details`. */
-export interface ContentNote {
-  readonly type: 'content'
-  readonly index: Index
-  readonly sum: number
-  readonly content: number | null
-  readonly extra?: ExtraSums | undefined
 }
 
 export function isNote(operation: Operation): operation is Note {

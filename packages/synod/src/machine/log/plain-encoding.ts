@@ -9,11 +9,13 @@
  *
  * @module
  */
-import { Malformed, present, type Reader, type Writer } from '../../core/index.ts'
-import { partsOf, readClient, readDigest, readKey, readTexts, readTime } from './fields.ts'
-import { writeDigest, writeParts, writeTexts } from './fields.ts'
+import type { Reader, Writer } from '../../core/index.ts'
+import { readTexts } from './fields.ts'
+import { writeTexts } from './fields.ts'
 import type { Rule } from './levels.ts'
-import type { CommandOperation, Digest, Operation } from './operations.ts'
+import type { Operation } from './operations.ts'
+import { readCommand, writeCommand } from './plain-command.ts'
+import { readDetailedDigest, writeDetailedDigest } from './plain-digest.ts'
 import { readRun, writeRun } from './run-encoding.ts'
 
 /** The operations that have a plain encoding. `content` and `nothing` exist only in the earlier encoding. */
@@ -223,85 +225,13 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
   return encodingsByKind.get(kind)
 }
 
-/**
- * A command has one byte of flags. The bits with the values 1, 2 and 4 come from `partsOf`, and say which optional
- * parts follow: a time, an idempotency key and a client. The bit with this value holds the field `isAmongDialects`.
- */
-const amongDialectsBit = 8
-
-/** The field `isStrict` is not written, because it is always true at the levels that use this encoding. */
-export function writeCommand(out: Writer, command: CommandOperation): void {
-  out.u53(command.session)
-  out.u53(command.sequence)
-  out.u53(command.lowest)
-  out.text(command.text)
-  out.u8(partsOf(command) | (command.isAmongDialects ? amongDialectsBit : 0))
-  writeParts(out, command)
-}
-
-export function readCommand(input: Reader): CommandOperation {
-  const session = input.u53()
-  const sequence = input.u53()
-  const lowest = input.u53()
-  const text = input.text()
-
-  const flags = input.u8()
-  // No bit above `amongDialectsBit` may be set.
-  if (flags >= 2 * amongDialectsBit) throw new Malformed(`a command has the invalid flags ${flags}`)
-  const isAmongDialects = (flags & amongDialectsBit) !== 0
-
-  const time = readTime(input, flags)
-  const key = readKey(input, flags)
-  const client = readClient(input, flags)
-  return { type: 'command', session, sequence, lowest, text, time, key, client, isStrict: true, isAmongDialects }
-}
-
-/**
- * A digest is a member's checksum of its state. `writeDigest` writes the fields that the earlier encoding has too, and
- * this function appends the `details`: further checksums (`content` and `extra`), and two flags.
- */
-function writeDetailedDigest(out: Writer, digest: Digest): void {
-  const { content, extra, isCopy, isDisputed } = present(digest.details, 'a digest has details at this level')
-
-  writeDigest(out, digest)
-  writeSum(out, content)
-  out.u32(extra.length)
-  for (const sum of extra) writeSum(out, sum)
-  out.flag(isCopy)
-  out.flag(isDisputed)
-}
-
-/** Every snapshot stores the newest digests, so a Byzantine member must not be able to make them large. */
-const extraSumsMax = 16
-
-function readDetailedDigest(input: Reader): Digest {
-  const digest = readDigest(input)
-  const content = readSum(input)
-
-  // `count` reads the number of items, and checks that the input has at least one byte for each.
-  const count = input.count(1)
-  if (count > extraSumsMax) throw new Malformed(`a digest has ${count} extra checksums`)
-  const extra = Array.from({ length: count }, () => readSum(input))
-
-  return { ...digest, details: { content, extra, isCopy: input.flag(), isDisputed: input.flag() } }
-}
-
-/** Writes a checksum, which is null if it is unknown. */
-function writeSum(out: Writer, sum: number | null): void {
-  out.flag(sum !== null)
-  if (sum !== null) out.u32(sum)
-}
-
-function readSum(input: Reader): number | null {
-  return input.flag() ? input.u32() : null
-}
-
 function writeNumbers(out: Writer, numbers: readonly number[]): void {
   out.u32(numbers.length)
   for (const number of numbers) out.u53(number)
 }
 
 function readNumbers(input: Reader): number[] {
-  // `count` reads the number of items, and checks that the input has eight bytes for each.
-  return Array.from({ length: input.count(8) }, () => input.u53())
+  // `count` reads the number of items, and checks that the input is long enough for them.
+  const bytesPerNumber = 8
+  return Array.from({ length: input.count(bytesPerNumber) }, () => input.u53())
 }

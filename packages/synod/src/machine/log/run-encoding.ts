@@ -5,7 +5,7 @@
  * @module
  */
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
-import type { TimedRow } from '../system/timed-table.ts'
+import type { TimedRow } from '../system/row-text.ts'
 import { commandParts, partsOf, readClient, readKey, readTexts, writeParts, writeTexts } from './fields.ts'
 import type { Requested, RunOperation } from './operations.ts'
 

@@ -63,7 +63,8 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   decodeValue(text)
 
   if (time !== undefined && version === 0) throw new Malformed('a command has a time before the first version')
-  if ((key ?? client) !== undefined && !rules.keysAndClients) throw new Malformed('a command needs level 1')
+  const hasKeyOrClient = key !== undefined || client !== undefined
+  if (hasKeyOrClient && !rules.keysAndClients) throw new Malformed('a command needs level 1')
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')
   if (client !== undefined && !isClientCall(client)) throw new Malformed('a command has an invalid client')
 

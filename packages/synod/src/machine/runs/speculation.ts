@@ -17,7 +17,7 @@ import { StorageFailure } from '../storage.ts'
 import { clockMax } from '../system/limits.ts'
 import { answerText, outcomeText } from '../system/outcome-text.ts'
 import { Requests } from '../system/requests.ts'
-import type { TimedRow } from '../system/timed-table.ts'
+import type { TimedRow } from '../system/row-text.ts'
 import { sumOfTimer } from '../system/timer-tables.ts'
 import { thrownOf } from '../thrown.ts'
 import { randomOf, Transaction } from '../transaction.ts'
@@ -178,8 +178,7 @@ function changesOf(transaction: Transaction, answer: unknown, writes: Writes): C
   const otherTexts = [outcome, ...effects, ...requested.events]
   for (const timer of requested.timers) otherTexts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
 
-  // `textBeside` returns only the encoded writes. It takes the other texts to check that everything fits in the entry.
-  const encodedWrites = writes.textBeside(otherTexts)
+  const encodedWrites = writes.textIfFitsWith(otherTexts)
   return { outcome, writes: encodedWrites, effects, requested }
 }
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Writes } from './writes.ts'
 
-// A command's writes, result and requests may have 19 MiB together. `textBeside` takes the result and the requests, and
-// returns the writes, each with a line break. A euro sign has three bytes in UTF-8.
+// A command's writes, result and requests may have 19 MiB together. `textIfFitsWith` takes the result and the requests,
+// and returns the writes, each with a line break. A euro sign has three bytes in UTF-8.
 
 const mebibyte = 2 ** 20
 
@@ -11,8 +11,8 @@ test('the limit applies to the bytes of the writes and the other texts together'
   writes.add('€'.repeat(3 * mebibyte))
 
   // 9 MiB of writes fit beside another 9 MiB, but not beside 12 MiB.
-  expect(writes.textBeside(['€'.repeat(3 * mebibyte)]).length).toBe(3 * mebibyte + 1)
-  expect(() => writes.textBeside(['€'.repeat(4 * mebibyte)])).toThrow('split the work into several commands')
+  expect(writes.textIfFitsWith(['€'.repeat(3 * mebibyte)]).length).toBe(3 * mebibyte + 1)
+  expect(() => writes.textIfFitsWith(['€'.repeat(4 * mebibyte)])).toThrow('split the work into several commands')
 })
 
 test('a command is interrupted at the write that exceeds the limit, and cannot recover from that', () => {
@@ -20,5 +20,5 @@ test('a command is interrupted at the write that exceeds the limit, and cannot r
   writes.add('x'.repeat(10 * mebibyte))
 
   expect(() => writes.add('x'.repeat(10 * mebibyte))).toThrow('split the work into several commands')
-  expect(() => writes.textBeside([])).toThrow('split the work into several commands')
+  expect(() => writes.textIfFitsWith([])).toThrow('split the work into several commands')
 })

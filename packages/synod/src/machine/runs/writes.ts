@@ -20,7 +20,7 @@ export class Writes {
     this.length += line.length + 1
 
     // Fail now, so that an oversized command does not keep the leader busy. The command may catch this error, but
-    // `length` stays too high, so `textBeside` throws it again.
+    // `length` stays too high, so `textIfFitsWith` throws it again.
     if (this.length > runBytesMax) throw tooLarge(this.length)
     this.lines += `${line}\n`
   }
@@ -29,7 +29,7 @@ export class Writes {
    * Returns all writes as one text. `others` are the command's other texts, such as its result, which go into the same
    * log entry. Throws a `RangeError` if they do not all fit.
    */
-  textBeside(others: readonly string[]): string {
+  textIfFitsWith(others: readonly string[]): string {
     let length = this.length
     for (const text of others) length += text.length + textOverhead
 
@@ -51,7 +51,7 @@ function tooLarge(bytes: number): RangeError {
   return Object.assign(new RangeError(message), { code: 'too-large' })
 }
 
-/** Calls `visit` with each line of a text that `Writes.textBeside` has returned. */
+/** Calls `visit` with each line of a text that `Writes.textIfFitsWith` has returned. */
 export function forEachWrite(writes: string, visit: (line: string) => void): void {
   for (let start = 0; start < writes.length;) {
     const end = writes.indexOf('\n', start)

@@ -59,6 +59,8 @@ const signerForm = /^MCowBQYDK2VwAyEA[\d+/A-Za-z]{42}[048AEIMQUYcgkosw]=$/
  */
 const signatureForm = /^[\d+/A-Za-z]{85}[AQgw]==$/
 
+const idForm = /^[\w-]{1,32}$/
+
 export function writeCommandBatch(
   head: BatchHead,
   commands: readonly string[],
@@ -109,7 +111,7 @@ function isHead(head: unknown): head is BatchHead {
   if (!hasFields(head, { cluster: 'string', signer: 'string', id: 'string' })) return false
 
   const { signer, id, sequence, lowest, since } = head
-  if (!signerForm.test(String(signer)) || !/^[\w-]{1,32}$/.test(String(id))) return false
+  if (!signerForm.test(String(signer)) || !idForm.test(String(id))) return false
   if (!isCount(sequence) || !isCount(lowest) || !isCount(since)) return false
   return lowest <= sequence && sequence < lowest + batchWindow
 }

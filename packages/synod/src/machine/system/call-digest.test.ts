@@ -77,9 +77,11 @@ test('a call is unknown if another command has used its number, also when its me
   const machine = new TestMachine()
   machine.run('forged', call)
 
-  const responses = [1, 2].map(() => machine.run('real', call, { sequence: sessionSequence }))
+  const first = machine.run('real', call, { sequence: sessionSequence })
+  const retry = machine.run('real', call, { sequence: sessionSequence })
 
-  expect(responses).toEqual(['Unknown', 'Unknown'])
+  expect(first).toBe('Unknown')
+  expect(retry).toBe('Unknown')
 })
 
 test('a call is unknown if its number was used with the same command and another key', () => {
@@ -119,10 +121,11 @@ test('an outcome that came in a snapshot is unknown, from the client’s record 
   sink.finish()
 
   // The first number is found in the session. The second is new to it, so the client's record answers.
-  const sequences = [sessionSequence, sessionSequence + 1]
-  const responses = sequences.map((sequence) => receiver.run('real', call, { sequence }))
+  const fromSession = receiver.run('real', call, { sequence: sessionSequence })
+  const fromClientRecord = receiver.run('real', call, { sequence: sessionSequence + 1 })
 
-  expect(responses).toEqual(['Unknown', 'Unknown'])
+  expect(fromSession).toBe('Unknown')
+  expect(fromClientRecord).toBe('Unknown')
 })
 
 test('the digests leave no trace in the replicated state', () => {

@@ -56,6 +56,8 @@ interface ClientRecord {
 
 /** Each outcome counts toward the length limit with its text, plus this much. */
 const outcomeOverhead = 64
+/** The ID of the page that stores the horizon. No record has it, because the numbers of commands begin at 1. */
+const horizonPage = 0
 const expired: Outcome = { type: 'refused', code: 'expired' }
 
 export function isClientCall({ id, sequence, lowest, since }: ClientCall): boolean {
@@ -169,6 +171,7 @@ export class Clients implements Paged {
 
   private markChanged(record: ClientRecord): void {
     record.text = undefined
+    // Only at the first change since the last save is `latest` still the ID of the saved page.
     if (this.unsaved?.has(record) === false) this.unsaved.set(record, record.latest)
   }
 
@@ -220,7 +223,7 @@ export class Clients implements Paged {
 
   /** Pages must be loaded in ascending order. Throws `Malformed`. */
   load(page: string, text: string): void {
-    if (page === '0') {
+    if (page === String(horizonPage)) {
       this.horizon = parseCount(text)
       return
     }
@@ -240,13 +243,13 @@ export class Clients implements Paged {
     const records = [...this.records.values()]
     const ids = records.map(({ latest }) => latest)
     const texts = records.map(textOf)
-    return this.horizon === 0 ? { ids, texts } : { ids: [0, ...ids], texts: [String(this.horizon), ...texts] }
+    return this.horizon === 0 ? { ids, texts } : { ids: [horizonPage, ...ids], texts: [String(this.horizon), ...texts] }
   }
 
   /** Returns the pages that would remain if all clients were evicted. */
   allEvicted(): ReturnType<Paged['all']> {
     const horizon = this.newest?.latest ?? this.horizon
-    return horizon === 0 ? { ids: [], texts: [] } : { ids: [0], texts: [String(horizon)] }
+    return horizon === 0 ? { ids: [], texts: [] } : { ids: [horizonPage], texts: [String(horizon)] }
   }
 
   /**
@@ -258,9 +261,9 @@ export class Clients implements Paged {
       // The record has been used or evicted since it was saved. Either way, its old page is obsolete.
       if (savedId > 0) changes.push([savedId, undefined])
 
-      // An eviction has moved the horizon, which is on page 0.
+      // An eviction has moved the horizon.
       const isEvicted = this.records.get(record.id) !== record
-      changes.push(isEvicted ? [0, String(this.horizon)] : [record.latest, textOf(record)])
+      changes.push(isEvicted ? [horizonPage, String(this.horizon)] : [record.latest, textOf(record)])
     }
 
     this.unsaved?.clear()
@@ -281,7 +284,10 @@ function newRecord(id: string, floor: number): ClientRecord {
 }
 
 function textOf(record: ClientRecord): string {
-  record.text ??= [record.id, record.floor, record.lowest, ...[...record.outcomes].flat()].join('\t')
+  if (record.text === undefined) {
+    const sequencesAndOutcomes = [...record.outcomes].flat()
+    record.text = [record.id, record.floor, record.lowest, ...sequencesAndOutcomes].join('\t')
+  }
   return record.text
 }
 

@@ -115,7 +115,9 @@ export class EventLog {
     const start = text.lastIndexOf('\n', text.length - 2) + 1
     this.position = text.slice(start, start + positionLength)
     this.count = countOf(this.position)
-    this.sum = Number.parseInt(this.position.slice(countDigits + 1), 16) | 0
+    const hashDigits = this.position.slice(countDigits + 1)
+    // `| 0` makes it a signed 32-bit integer, as `hashOf` returns.
+    this.sum = Number.parseInt(hashDigits, 16) | 0
   }
 }
 

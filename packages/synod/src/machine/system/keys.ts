@@ -8,15 +8,13 @@
  *
  * @module
  */
-import { encodeUtf8, sha256 } from '../../core/index.ts'
 import type { Rules } from '../log/levels.ts'
-import { canonicalText } from '../plain-value.ts'
 import type { Outcome } from '../outcome.ts'
-import { isRichText } from '../values.ts'
+import { identityOf, matchesIdentity } from './command-identity.ts'
 import { clockMax } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'
-import { hashOf } from './pages.ts'
-import type { TimedRow, TimedTable } from './timed-table.ts'
+import type { TimedRow } from './row-text.ts'
+import type { TimedTable } from './timed-table.ts'
 
 /** A command's idempotency key. */
 export interface CommandKey {
@@ -126,6 +124,7 @@ export class Keys {
 
     // The retention counts from the later of the two clocks, so a proposer whose clock is behind does not shorten it.
     const usedAt = Math.max(proposerTime, clock)
+    // A Byzantine proposer could lie about the fingerprint, so there each member hashes the command itself.
     const value = identityOf(fingerprint, command, this.isByzantine)
     const unchecked = outcomeText(outcome)
     if (rules.sharedKeyRetention) {
@@ -183,33 +182,4 @@ export class Keys {
       table.deleteFirst()
     }
   }
-}
-
-/** Hashes an encoded request, whatever the order of its fields. Keys store the result, so it must never change. */
-export function fingerprintOf(text: string): number {
-  // A rich text is JSON behind a one-character mark.
-  const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
-
-  // The top 26 bits of two hashes make an integer of 52 bits.
-  const high = hashOf(1, sorted) >>> 6
-  const low = hashOf(~sorted.length, sorted) >>> 6
-  return high * 2 ** 26 + low
-}
-
-/**
- * Returns the text by which a key recognizes its command. It is usually the fingerprint that the proposer has sent, in
- * base 32. But a Byzantine member could send a different command with the same fingerprint. With `isHashedByMembers`,
- * it is therefore `#` and a hash that each member computes from the command itself.
- */
-function identityOf(fingerprint: number, command: string, isHashedByMembers: boolean): string {
-  if (!isHashedByMembers) return fingerprint.toString(32)
-
-  // White space around the command does not count. The hash is stored, so this rule must never change.
-  return `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}`
-}
-
-/** Whether the command has the stored identity. The command's own is computed in the same one of the two forms. */
-function matchesIdentity(stored: string, fingerprint: number, command: string): boolean {
-  const isHashedByMembers = stored.startsWith('#')
-  return stored === identityOf(fingerprint, command, isHashedByMembers)
 }

@@ -10,6 +10,7 @@
  */
 
 const shardBits = 8
+const initialSlotsPerShard = 4
 
 interface Shard {
   /**
@@ -67,7 +68,8 @@ export class PageIndex {
 
   private shardOf(hash: number): Shard {
     const topBits = hash >>> (32 - shardBits)
-    return (this.shards[topBits] ??= { slots: new Float64Array(8), count: 0 })
+    this.shards[topBits] ??= { slots: new Float64Array(2 * initialSlotsPerShard), count: 0 }
+    return this.shards[topBits]
   }
 }
 

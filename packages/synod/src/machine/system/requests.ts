@@ -5,7 +5,7 @@ import type { Requested } from '../log/operations.ts'
 import { checkValue, encodeValue } from '../values.ts'
 import { clockMax, isName } from './limits.ts'
 import type { SystemState } from './system-state.ts'
-import type { TimedRow } from './timed-table.ts'
+import type { TimedRow } from './row-text.ts'
 
 /** About how many characters a stored timer or event needs beside its name and value. */
 const rowOverhead = 27

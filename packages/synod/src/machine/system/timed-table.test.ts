@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest'
 import { choose, seeded } from '../../core/index.ts'
-import { fingerprintOf } from './keys.ts'
-import { PageIndex } from './page-index.ts'
-import { hashOf } from './pages.ts'
-import { TimedTable, type TimedRow } from './timed-table.ts'
+import type { TimedRow } from './row-text.ts'
+import { TimedTable } from './timed-table.ts'
 
 // A `TimedTable` stores a state machine's timers and idempotency keys. Each row has a unique name, a time and a value,
 // and the rows are ordered by time. The table keeps a checksum of its rows (`sum`), with which replicas compare their
@@ -106,28 +104,6 @@ test("a row's new unchecked value is saved, and changes neither the order nor th
   const [a, b, c] = rows
   const expected = [{ ...a, unchecked: 'short' }, { ...b, unchecked: 'longer than before' }, c]
   expect(loaded.earliest(time, rows.length)).toEqual(expected)
-  expect([table.sum, loaded.sum]).toEqual([sumBefore, sumBefore])
-})
-
-// `PageIndex` is the table's hash index. It maps the hash of a row's name to the row's page, using linear probing.
-test('the index still finds entries with colliding hashes after others are deleted', () => {
-  const index = new PageIndex()
-  const pages = Array.from({ length: 90 }, (_, page) => page)
-  // The entries share the seven hashes -1 to -7. Their low bits select the index's last slots, so probing wraps around.
-  const collidingHash = (page: number): number => -1 - (page % 7)
-  for (const page of pages) index.add(collidingHash(page), page)
-
-  for (const page of pages.slice(0, 45)) index.delete(collidingHash(page), page)
-
-  // `find` offers each page with that hash to the callback, and returns the first result that is not undefined.
-  const isInIndex = (page: number): boolean =>
-    index.find(collidingHash(page), (candidate) => (candidate === page ? candidate : undefined)) !== undefined
-  expect(pages.filter(isInIndex)).toEqual(pages.slice(45))
-})
-
-// The results of these two functions are stored on disk, so data from earlier releases depends on them. The inputs are
-// arbitrary samples.
-test('the hash functions whose results are stored do not change', () => {
-  expect(fingerprintOf('~{"b":["d",5],"a":1}')).toMatchInlineSnapshot(`1064996853747516`)
-  expect(hashOf(1, 'synod')).toMatchInlineSnapshot(`-944037128`)
+  expect(table.sum).toBe(sumBefore)
+  expect(loaded.sum).toBe(sumBefore)
 })

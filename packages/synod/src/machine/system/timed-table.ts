@@ -2,16 +2,7 @@ import { Malformed } from '../../core/index.ts'
 import { PageHeap } from './page-heap.ts'
 import { PageIndex } from './page-index.ts'
 import { hashOf, Pages } from './pages.ts'
-
-export interface TimedRow {
-  readonly name: string
-  /** A non-negative integer. */
-  readonly time: number
-  /** It must not contain a tab or a line break. */
-  readonly value: string
-  /** A second value of the same form. The table's checksum omits it, so it may differ between members. */
-  readonly unchecked: string
-}
+import { earliestTimeIn, endOf, rowIn, timeAt, validRows, type TimedRow } from './row-text.ts'
 
 /** Called with the value of each row that is added or loaded (1), or removed (-1). */
 type CountValue = (value: string, sign: 1 | -1) => void
@@ -22,18 +13,13 @@ interface Place {
   readonly start: number
 }
 
-const tabCode = 0x09
-const zeroCode = 0x30
-/** Any number of lines, each with a time, a quoted name and two values. */
-const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
-
 /**
  * The table behind timers and idempotency keys. Its rows have unique names, and are ordered by their time and then by
  * insertion. A `PageIndex` finds a row by name, and a `PageHeap` finds the earliest one.
  *
  * Rows are stored as lines in short numbered texts called _pages_. A line has the time, the name as JSON, `value` and
- * `unchecked`, separated by tabs. New rows go to the last page, so saving the changed pages writes little more than
- * them.
+ * `unchecked` (a second value, which the checksum omits), separated by tabs. New rows go to the last page, so saving
+ * the changed pages writes little more than those rows.
  */
 export class TimedTable {
   readonly pages: Pages
@@ -212,27 +198,4 @@ export class TimedTable {
     this.sum = (this.sum + sign * hashOf(0, text, start, valueEnd)) | 0
     this.countValue?.(text.slice(nameEnd + 1, valueEnd), sign)
   }
-}
-
-function rowIn(text: string, start: number): TimedRow {
-  const [time, name = '', value = '', unchecked = ''] = text.slice(start, endOf(text, start) - 1).split('\t')
-  return { name: JSON.parse(name) as string, time: Number(time), value, unchecked }
-}
-
-/** Where the row that begins at `start` ends, which is where the next one begins. */
-function endOf(text: string, start: number): number {
-  return text.indexOf('\n', start) + 1
-}
-
-/** Parses the time of a row without creating a string. */
-function timeAt(text: string, start: number): number {
-  let time = 0
-  for (let at = start; text.charCodeAt(at) !== tabCode; at++) time = 10 * time + (text.charCodeAt(at) - zeroCode)
-  return time
-}
-
-function earliestTimeIn(text: string): number {
-  let earliest = Infinity
-  for (let at = 0; at < text.length; at = endOf(text, at)) earliest = Math.min(earliest, timeAt(text, at))
-  return earliest
 }

@@ -3,7 +3,8 @@ import type { Thrown } from '../outcome.ts'
 import { decodeValue, isRichText } from '../values.ts'
 import type { SystemLimits } from './limits.ts'
 import { hashOf } from './pages.ts'
-import { TimedTable, type TimedRow } from './timed-table.ts'
+import type { TimedRow } from './row-text.ts'
+import { TimedTable } from './timed-table.ts'
 
 /** An operation that moves or deletes timers, and runs no command. */
 export type TimerChange = Exclude<TimerOperation, { type: 'fireInVersion' }>
@@ -58,7 +59,9 @@ export class TimerTables {
     // current.
     this.pending = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.pendingCommands, value, sign))
     this.waiting = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.waitingCommands, value, sign))
-    this.failed = new TimedTable(isSaved, seed, (value, sign) => (this.failedLength += sign * value.length))
+    this.failed = new TimedTable(isSaved, seed, (value, sign) => {
+      this.failedLength += sign * value.length
+    })
   }
 
   /** The checksum that members compare. Without the factors, moving a timer to another table might not change it. */

@@ -8,6 +8,7 @@ import { Directory } from './directory.ts'
 
 /** The offset of the format version in a metadata file. */
 const versionAt = 8
+const currentVersion = 5
 
 /** Returns a directory in which a start has written `openings`. `runDisk` completes all disk operations. */
 function directoryAfterStart(): { disk: VirtualDisk; directory: Directory; runDisk: () => void } {
@@ -32,19 +33,21 @@ function directoryAfterStart(): { disk: VirtualDisk; directory: Directory; runDi
 test('each start marks the directory with the current version', () => {
   const { disk } = directoryAfterStart()
 
-  expect(disk.files.get('openings')?.bytes[versionAt]).toBe(5)
+  expect(disk.files.get('openings')?.bytes[versionAt]).toBe(currentVersion)
 })
 
-test('a directory of an earlier version is read, and one of a later version is refused', () => {
+test.each([
+  { version: currentVersion, result: 'read', expected: { epoch: 7 } },
+  { version: 4, result: 'read', expected: { epoch: 7 } },
+  { version: 3, result: 'read', expected: { epoch: 7 } },
+  { version: currentVersion + 1, result: 'refused', expected: { name: 'DirectoryUnusable' } },
+])('a directory of version $version is $result', ({ version, expected }) => {
   const { disk, directory, runDisk } = directoryAfterStart()
+  disk.write('openings', versionAt, Uint8Array.of(version))
 
-  // The current version is 5. Versions 4 and 3 are earlier, and 6 is later.
-  const found: unknown[] = []
-  for (const version of [5, 4, 3, 6]) {
-    disk.write('openings', versionAt, Uint8Array.of(version))
-    directory.readOpenings((outcome) => found.push(outcome))
-    runDisk()
-  }
+  const outcomes: unknown[] = []
+  directory.readOpenings((outcome) => outcomes.push(outcome))
+  runDisk()
 
-  expect(found).toMatchObject([{ epoch: 7 }, { epoch: 7 }, { epoch: 7 }, { name: 'DirectoryUnusable' }])
+  expect(outcomes).toMatchObject([expected])
 })

@@ -275,7 +275,10 @@ export class Directory {
   }
 }
 
-/** Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete. */
+/**
+ * Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete.
+ * `introducers` becomes the field of that name in `Peers`.
+ */
 export function* writeIdentityFiles(directory: Directory, identity: Identity, introducers = {}): Task<undefined> {
   yield* waitOrThrow((done) => directory.writePeers({ ...noPeers, introducers }, done))
   return yield* waitOrThrow((done) => directory.writeIdentity(identity, done))

@@ -79,6 +79,7 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory
   const claimed = yield* claimDirectory(parts)
   if ('code' in claimed) return claimed
   const { identity, names } = claimed
+  // Tell the snapshot store which files exist, so that `loadSnapshot` can find its own among them.
   snapshots.files.add(names)
 
   const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))

@@ -98,6 +98,8 @@ export class Watermarks {
     this.core = core
     this.parts = parts
     this.lastIndexAtStart = core.status.lastIndex
+    // The member's own `Directory` would make a write wait for free space. With this one, the write fails at once, and
+    // `write` retries it.
     this.directory = new Directory(ports.disk, ports.checksum)
     this.history = history
     this.thisRun = { epoch, run: Math.floor(ports.random() * 2 ** 32) }

@@ -91,6 +91,7 @@ export class PeerHealth {
     return this.clock.now() < (this.fullUntil.get(id) ?? -Infinity)
   }
 
+  /** `leader` is the member whose report about silent peers may be trusted, if there is one. */
   conditionOf(id: NodeId, leader: NodeId | undefined): Condition {
     if (this.links.releaseOf(id) === 'earlier') return this.conditionOfEarlierRelease(id, leader)
     return this.reportOf(id)?.condition ?? 'unreachable'
