@@ -123,7 +123,10 @@ export class DirectoryAdmission implements Admission {
 
     this.isAdmitted = peers.confirmed
     this.knownDisks.restore(peers)
-    for (const id of Object.keys(peers.disks)) if (!this.isMember(id)) this.signers.add(id)
+    // Apart from those of the members, only the disks of signers are saved.
+    for (const id of Object.keys(peers.disks)) {
+      if (!this.isMember(id)) this.signers.add(id)
+    }
 
     // An earlier process may have crashed after renaming one of these files into place, but before syncing the
     // directory. Sync it now, so that a power loss cannot undo what was just read.
@@ -165,7 +168,9 @@ export class DirectoryAdmission implements Admission {
 
   /** Remembers the disk of a joiner that signs. Returns a refusal if too many are remembered already. */
   private registerIfSigner({ from, to, diskId, contact }: Hello, max: number): Refusal | undefined {
-    if (!readContact(contact).features.includes(signerFeature) || this.signers.has(from)) return undefined
+    const isSigner = readContact(contact).features.includes(signerFeature)
+    if (!isSigner || this.signers.has(from)) return undefined
+
     if (this.signers.size >= max)
       return { code: 'busy', message: `${to} has registered its limit of ${max} signers: raise \`joinersMax\`` }
 
@@ -221,9 +226,13 @@ export class DirectoryAdmission implements Admission {
       return { code, message: `${by} reports that ${identity.self} has lost its disk, and with it its promises` }
     if (code === 'running-elsewhere') return { code, message: `${message} (reported by ${by}): stop one of them` }
 
-    // Other refusals never stop a member. A joiner gives up if every member refuses it for a lasting reason ('busy' is
-    // temporary), and none has ever accepted it.
-    if (role === 'member' || code === 'busy' || this.welcomedBy.size > 0) return undefined
+    // Other refusals never stop a member.
+    if (role === 'member') return undefined
+
+    // A joiner gives up if every member refuses it for a lasting reason, and none has ever accepted it.
+    const isTemporary = code === 'busy'
+    const wasEverAccepted = this.welcomedBy.size > 0
+    if (isTemporary || wasEverAccepted) return undefined
 
     this.refusedBy.add(by)
     if (this.refusedBy.size < Object.keys(contacts).length) return undefined
@@ -252,13 +261,14 @@ export class DirectoryAdmission implements Admission {
 
 /** The fields of an identity that must match, and how a message describes each. */
 const identityFields = [
-  ['protocol', 'was written by the protocol'],
-  ['self', 'belongs to the participant'],
-  ['cluster', 'belongs to the group'],
+  { field: 'protocol', description: 'was written by the protocol' },
+  { field: 'self', description: 'belongs to the participant' },
+  { field: 'cluster', description: 'belongs to the group' },
 ] as const
 
+/** Returns a `Halt` if the identity that was `found` on disk is not the one that the settings describe. */
 function mismatchOf(found: Identity, wanted: Identity): Halt | undefined {
-  for (const [field, description] of identityFields) {
+  for (const { field, description } of identityFields) {
     if (found[field] === wanted[field]) continue
 
     const message = `this directory ${description} ${found[field]}, not ${wanted[field]}: use another directory, or the original settings`

@@ -1,16 +1,11 @@
 import {
   beginFrame,
-  DiskError,
-  isError,
   Malformed,
   openFrame,
   sealFrame,
   Writer,
-  type Clocked,
   type Codec,
   type Command,
-  type Decides,
-  type Environment,
   type Halt,
   type Hello,
   type Host,
@@ -20,74 +15,16 @@ import {
   type Protocol,
   type Refusal,
   type Reorganizes,
-  type Term,
   type TimerName,
 } from '../core/index.ts'
-import { isSegmentFileName, Journal, segmentFileName, type Scan } from '../journal/index.ts'
-import type { Admission } from './admission.ts'
+import { Journal } from '../journal/index.ts'
 import { EarlyArrivals, type Arrival } from './early-arrivals.ts'
 import { EarlySends } from './early-sends.ts'
 import { diskHalt, runOpening } from '../member/disk/directory.ts'
-import { waitFor, waitOrThrow, type Task } from '../member/disk/task.ts'
 import { Effects } from '../member/effects.ts'
 import { Timers } from '../member/timers.ts'
-
-/**
- * What a participant gives its protocol: messages, durable records and timers (`Environment`), a way to report
- * decisions (`Decides`), and a clock. A protocol that decides only one value reports it at index 1.
- */
-export type ParticipantEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & Clocked
-
-/** Lets a protocol return results to its clients. */
-export interface Responds {
-  /**
-   * Answers the request with this ID. Like `decide`, it does not wait for the disk. A simulated client takes the first
-   * response of the node that it asked, so every node may respond as it applies a request.
-   */
-  respond(id: number, result: unknown): void
-}
-
-/** Receives a participant's events. Its methods must not call the participant. */
-export interface ParticipantObserver<P, Durable> {
-  /** Called just before the protocol starts, with the records that were read from the journal. */
-  begin?(protocol: P, read: readonly Durable[]): void
-  persisted?(record: Durable): void
-  /** Called when the first `count` records persisted since this start are durable. */
-  synced?(count: number): void
-  /**
-   * Called when a blockchain switches to another chain, which keeps the entries up to index `kept` and continues with
-   * `commands`. If the same event also causes decisions, this is called before `decides`.
-   */
-  adopts?(kept: Index, commands: readonly Command[]): void
-  decides?(index: Index, term: Term, command: Command | undefined): void
-  /** Called for each `env.respond`, while the protocol's handler is still running. */
-  responds?(id: number, result: unknown): void
-}
-
-/** The argument of `Participant`'s constructor. */
-export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
-  readonly id: NodeId
-  readonly ports: Ports
-  /** The contacts of all members, and of this participant. A contact is a text with a node's name and address. */
-  readonly contacts: Readonly<Record<NodeId, string>>
-  /** Decides when this participant may start, and which peers may connect to it. */
-  readonly admission: Admission
-  /** Creates the protocol. */
-  readonly make: (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds) => P
-  readonly codec: Codec<Message, Durable>
-  readonly observer: ParticipantObserver<P, Durable>
-  /** The size of a journal segment. Each record must fit in one. */
-  readonly segmentBytes: number
-  /**
-   * Whether a message waits for a link that has not opened yet. The simulator leaves this off, because its stored
-   * replay files depend on such messages being lost. Default: false.
-   */
-  readonly waitsForLinks?: boolean
-  /** For the simulator: returns false after a power loss, so that syncs no longer complete. Default: always true. */
-  readonly alive?: () => boolean
-  /** For the simulator: called in each iteration of a loop that could be endless. It throws to report a livelock. */
-  readonly goOn?: () => void
-}
+import { readJournal, withOptionalRecords } from './participant-journal.ts'
+import type { ParticipantParts, Responds } from './participant-parts.ts'
 
 // The participant has two timers of its own: one to retry a full disk, and one to retry messages whose link has not
 // opened yet. The names of the protocol's timers get a prefix, so that they cannot clash with these.
@@ -181,6 +118,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       this.adopted.push({ kept, commands })
     }
     const respond: Responds['respond'] = (request, result) => observer.responds?.(request, result)
+    // `effects` is most of the protocol's environment already, and gets the three methods that it lacks.
     const environment = Object.assign(this.effects, { now: () => ports.clock.now(), adopt, respond })
     this.protocol = parts.make(environment)
   }
@@ -190,7 +128,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** Reads the disk, after which links may open. If the disk is unusable, it halts and `done` receives undefined. */
   open(done: (opened: this | undefined) => void): void {
     const { ports, admission, contacts } = this.parts
-    runOpening(this.readJournal(), (recordsOrHalt) => {
+    runOpening(readJournal(ports.disk, this.journal, admission), (recordsOrHalt) => {
       if ('code' in recordsOrHalt) {
         this.halt(recordsOrHalt)
         done(undefined)
@@ -213,32 +151,6 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       // The journal's epoch is the number of this run.
       this.journal.begin(this.journal.epoch)
     })
-  }
-
-  /**
-   * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the callback
-   * `done`, like `await`. `waitOrThrow` throws if `done` gets an error, while `waitFor` returns the error.
-   */
-  private *readJournal(): Task<Durable[] | Halt> {
-    const { ports, admission } = this.parts
-
-    const names = yield* waitOrThrow<readonly string[]>((done) => ports.disk.list(done))
-    const hasJournal = names.some(isSegmentFileName)
-    const refused = yield* waitFor<Halt | undefined>((done) => admission.open(hasJournal, done))
-    if (refused !== undefined) return refused
-
-    // A new journal consists of its first segment, which begins with a checkpoint.
-    const emptyCheckpoint = undefined
-    if (!hasJournal) yield* waitOrThrow((done) => this.journal.format(emptyCheckpoint, done))
-    const files = hasJournal ? names : [segmentFileName(1)]
-
-    // A `DiskError` means that the disk has failed, which `runOpening` reports. Any other error is about the contents.
-    const scan = yield* waitFor<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
-    if (scan instanceof DiskError) throw scan
-    if (isError(scan)) return { code: 'corrupt', message: scan.message, cause: scan }
-
-    const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
-    return recordsOf(scan) ?? { code: 'corrupt', message }
   }
 
   private start(records: readonly Durable[]): void {
@@ -291,6 +203,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.earlySends.forget(peer)
   }
 
+  /** Decodes a peer's frame, which has that link's wire `version`. Before admission, its message is only kept. */
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     if (this.phase !== 'joining' && this.phase !== 'running') return
 
@@ -322,6 +235,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.afterProtocolCall()
   }
 
+  /** Called when the clock reaches the earliest of the timers. Runs all that are due. */
   alarm(): void {
     if (this.phase === 'halted') return
 
@@ -419,6 +333,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** Returns false if the link has refused the message. */
   private transmit(to: NodeId, message: Message): boolean {
     const { ports, codec } = this
+    // A message's urgency selects the channel on which it travels.
     const channel = codec.urgency(message)
 
     beginFrame(this.out, ports.links.version?.(to, channel))
@@ -449,32 +364,5 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.phase = 'halted'
     this.timers.clearAll()
     this.ports.halt(this.parts.admission.advise(reason))
-  }
-}
-
-/** Returns the protocol's records in order, or undefined if any synced record is lost. */
-function recordsOf<Durable>({ items }: Scan<Durable | undefined>): Durable[] | undefined {
-  const records: Durable[] = []
-  for (const item of items) {
-    if (item.type === 'hole') return undefined
-    if (item.type !== 'records') continue
-
-    for (const record of item.records) {
-      if (record !== undefined) records.push(record)
-    }
-  }
-  return records
-}
-
-type RecordCodec<Durable> = Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>
-
-/** Extends a codec with the journal's empty checkpoints. A flag before each record says whether it has contents. */
-function withOptionalRecords<Durable>(codec: RecordCodec<Durable>): RecordCodec<Durable | undefined> {
-  return {
-    record: (record, out) => {
-      out.flag(record !== undefined)
-      if (record !== undefined) codec.record(record, out)
-    },
-    readRecord: (input) => (input.flag() ? codec.readRecord(input) : undefined),
   }
 }

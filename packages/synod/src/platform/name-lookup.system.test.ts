@@ -21,6 +21,11 @@ afterEach(() => void vi.useRealTimers())
 const timedOut = Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' })
 const found = (address: string): { address: string; family: number }[] => [{ address, family: 4 }]
 
+/** Lets the name server respond to the query that it received last. */
+function answerLastQuery(address: string): void {
+  queries.at(-1)?.done(null, found(address))
+}
+
 /** Returns a list that is empty until the lookup has ended, and then has the address or the error's code. */
 function startLookup(name: string): string[] {
   const results: string[] = []
@@ -36,10 +41,11 @@ test('only one lookup per name is in flight', () => {
   const healthy = startLookup('healthy')
   expect(queriedNames()).toEqual(['dead', 'healthy'])
 
-  queries[1]?.done(null, found('10.0.0.1'))
+  const [deadQuery, healthyQuery] = queries
+  healthyQuery?.done(null, found('10.0.0.1'))
   expect(healthy).toEqual(['10.0.0.1'])
 
-  queries[0]?.done(timedOut, [])
+  deadQuery?.done(timedOut, [])
   expect(attempts.flat()).toEqual(Array.from({ length: 50 }, () => 'EAI_AGAIN'))
 
   startLookup('dead')
@@ -49,7 +55,7 @@ test('only one lookup per name is in flight', () => {
 test('the last known address is used while the name server is silent or failing', () => {
   vi.useFakeTimers()
   startLookup('peer')
-  queries[0]?.done(null, found('10.0.0.1'))
+  answerLastQuery('10.0.0.1')
 
   // The name server stays silent, so after a short wait the lookup falls back on the last known address.
   const first = startLookup('peer')
@@ -61,7 +67,7 @@ test('the last known address is used while the name server is silent or failing'
   // second result.
   const second = startLookup('peer')
   expect(queries).toHaveLength(2)
-  queries[1]?.done(timedOut, [])
+  queries.at(-1)?.done(timedOut, [])
   expect(first).toEqual(['10.0.0.1'])
   expect(second).toEqual(['10.0.0.1'])
   expect(vi.getTimerCount()).toBe(0)
@@ -69,10 +75,10 @@ test('the last known address is used while the name server is silent or failing'
 
 test('a peer that has moved is found at its new address', () => {
   startLookup('peer')
-  queries[0]?.done(null, found('10.0.0.1'))
+  answerLastQuery('10.0.0.1')
 
   const later = startLookup('peer')
-  queries[1]?.done(null, found('10.0.0.2'))
+  answerLastQuery('10.0.0.2')
 
   expect(later).toEqual(['10.0.0.2'])
 })

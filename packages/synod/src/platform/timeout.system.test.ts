@@ -50,7 +50,8 @@ test.each([longestDelay + 1, Infinity])('an interval of %d ms does not fire imme
   vi.advanceTimersByTime(1_000)
   expect(fired).not.toHaveBeenCalled()
 
-  vi.advanceTimersByTime(longestDelay - 1_001)
+  // The period is clamped to `longestDelay`, so stop one millisecond before that.
+  vi.advanceTimersByTime(longestDelay - 1_000 - 1)
   expect(fired).not.toHaveBeenCalled()
   clearInterval(timer)
 })

@@ -65,6 +65,7 @@ export class CommitWatch {
 
     let progress = decided
     // During a membership change, the `outgoing` voters take part too.
+    // `reached` is the last index that the leader knows a voter to have.
     for (const id of [...membership.voters, ...membership.outgoing]) {
       progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
     }

@@ -13,10 +13,13 @@ type Core = Pick<
   'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel' | 'links' | 'syncTimes'
 >
 
-/** How long a back-off lasts. That is enough for two attempts by the other voters to elect a leader. */
+/**
+ * For how many checks a leader stays out of elections after it has resigned (its back-off). There are two checks per
+ * election timeout, so this is enough for two attempts by the other voters to elect a leader.
+ */
 const backOffChecks = 8
 
-/** How long a rest lasts, in election timeouts. */
+/** The length of a rest, in election timeouts. The comment on `Leadership` explains rests. */
 const restTimeouts = 300
 
 /** Something that the leader is waiting for, and that becomes a handicap if it takes too long. */
@@ -120,7 +123,7 @@ export class Leadership {
 
   // Events
 
-  /** Called after each turn of the event loop, so that a transfer reacts at once to news about the successor. */
+  /** Called at the end of each tick, so that a transfer reacts at once to news about the successor. */
   flush(): void {
     this.handover.watchSuccessor()
     this.placement.watchSurvey()
@@ -163,6 +166,7 @@ export class Leadership {
     this.handover.check()
     this.review()
     this.update()
+    // `review` may have ended this member's leadership, so the status is read again.
     if (this.core.status.leading) this.placement.check()
   }
 

@@ -121,6 +121,7 @@ export class Placement {
    * over to such a member, unless an operator had asked it to.
    */
   private judgePredecessor(predecessor: NodeId, leader: NodeId): void {
+    // `candidates` has a record for each peer, with its priority, its probation and what it reports as a candidate.
     const record = this.health.candidates.of(predecessor)
     if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
   }

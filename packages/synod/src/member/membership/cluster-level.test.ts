@@ -18,15 +18,24 @@ function membershipWith(features: Record<string, string[] | undefined>, learners
 }
 
 test('a member supports the level that it publishes, or the one that its earlier release implies', () => {
-  const membership = membershipWith({ a: [support.feature], b: ['users'], c: [], d: undefined, e: ['level:7'] })
+  const membership = membershipWith({
+    thisRelease: [support.feature],
+    laterRelease: ['level:7'],
+    earlierWithUsers: ['users'],
+    earlierWithoutUsers: [],
+    neverStarted: undefined,
+  })
 
-  const levels = membership.voters.map((member) => support.of(membership, member))
-
-  expect(levels).toEqual([2, 1, 0, undefined, 7])
+  expect(support.of(membership, 'thisRelease')).toBe(2)
+  expect(support.of(membership, 'laterRelease')).toBe(7)
+  expect(support.of(membership, 'earlierWithUsers')).toBe(1)
+  expect(support.of(membership, 'earlierWithoutUsers')).toBe(0)
+  expect(support.of(membership, 'neverStarted')).toBeUndefined()
 })
 
 test('one member that lacks a level prevents the raise, even if it does not vote', () => {
-  const membership = membershipWith({ a: ['level:2'], b: ['level:2'], c: ['users'] }, ['c'])
+  const learners = ['c']
+  const membership = membershipWith({ a: ['level:2'], b: ['level:2'], c: ['users'] }, learners)
 
   expect(support.membersBelow(membership, 2)).toEqual(['c'])
   expect(support.mayRaise(membership, 2)).toBe(false)

@@ -30,9 +30,17 @@ test.each([
 test('a member cannot replace the key that the others consented to', () => {
   const known = writeContactWithKey(['http://e:2380'], 'key')
 
-  // The arguments are the new contact and the old one. The cases keep, replace, drop and add a key, in that order.
-  expect(mayReplaceContact(mergeContact(known, '{"v":1,"name":"e"}'), known)).toBe(true)
-  expect(mayReplaceContact(mergeContact(known, '{"v":1,"signer":"other"}'), known)).toBe(false)
-  expect(mayReplaceContact('{"v":1,"name":"e"}', known)).toBe(false)
-  expect(mayReplaceContact('{"v":1,"signer":"other"}', '{"v":1}')).toBe(false)
+  const withSameKey = mergeContact(known, '{"v":1,"name":"e"}')
+  const withOtherKey = mergeContact(known, '{"v":1,"signer":"other"}')
+  const withoutKey = '{"v":1,"name":"e"}'
+
+  expect(mayReplaceContact(withSameKey, known)).toBe(true)
+  expect(mayReplaceContact(withOtherKey, known)).toBe(false)
+  expect(mayReplaceContact(withoutKey, known)).toBe(false)
+})
+
+test('a member without a key cannot add one', () => {
+  const known = '{"v":1}'
+
+  expect(mayReplaceContact('{"v":1,"signer":"other"}', known)).toBe(false)
 })

@@ -4,22 +4,28 @@ import type { MemberCore } from '../member-core.ts'
 import { Consents } from './consents.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
-// In a Byzantine cluster, `Consents` responds to a membership change once it is in force. `patience` is its timeout.
+// In a Byzantine cluster, a member publishes its consent to a requested membership change. `Consents` responds to the
+// request once the new voters have taken over. That takes hundreds of further commits, so it must not time out early.
 
-test('a committed removal waits for the new voters as long as decisions are made', () => {
-  // The removal of e is committed, but the cluster stays in joint consensus. Publishing the consent succeeds at once.
-  const patience = 1000
+const timeout = 1000
+
+/**
+ * Member a has been asked to remove e. The removal is committed, but the cluster stays in joint consensus. A test may
+ * advance `clock.time` and the commit index, `status.decided`. `answer` receives the response to the request.
+ */
+function requestRemovalThatStaysJoint() {
   const joint = { ...simpleMembership(['a', 'b', 'c', 'd']), outgoing: ['a', 'b', 'c', 'd', 'e'] }
   const status = { decided: 1, committedMembership: joint }
-  let now = 0
+  const clock = { time: 0 }
   const core = {
     status,
     syncTimes: { extraPatience: 0 },
-    options: { self: 'a', changes: { patience } },
+    options: { self: 'a', changes: { patience: timeout } },
     state: { runsEngine: false, lifecycle: { type: 'running' } },
-    ports: { clock: { now: () => now } },
+    ports: { clock: { now: () => clock.time } },
   }
   const consents = new Consents(core as unknown as MemberCore, {
+    // Publishing the consent succeeds at once.
     submit: (_, published) => {
       published({ index: 1, membership: joint })
       return undefined
@@ -27,15 +33,20 @@ test('a committed removal waits for the new voters as long as decisions are made
   })
   const answer = vi.fn<ChangeAnswer>()
   consents.submit([{ type: 'remove', id: 'e' }], answer)
+  return { consents, clock, status, answer }
+}
 
-  // A decision extends the timeout.
-  now += patience
+test('a committed removal waits for the new voters as long as entries are committed', () => {
+  const { consents, clock, status, answer } = requestRemovalThatStaysJoint()
+
+  // A commit extends the timeout. A member calls `respond` at the end of each tick, to answer the finished requests.
+  clock.time += timeout
   status.decided++
   consents.respond()
   expect(answer).not.toHaveBeenCalled()
 
   // Without one, the request times out.
-  now += patience
+  clock.time += timeout
   consents.respond()
   expect(answer.mock.calls).toMatchObject([[{ name: 'Unknown', message: expect.stringContaining('is committed') }]])
 })

@@ -100,7 +100,7 @@ export class KnownDisks {
       return
     }
 
-    // Nothing is written for non-members, because any process can connect as often as it likes.
+    // Nothing is written for a peer that is not a member, because any process can connect as often as it likes.
     if (this.dependencies.isMember(hello.from)) this.rememberDisk(hello.from, hello.diskId)
     this.onceWritten(() => {
       answer(undefined)
@@ -189,6 +189,7 @@ export class KnownDisks {
    */
   forgetMismatches(): NodeId[] {
     const { contacts } = this.dependencies.membership
+    // A saved ID counts as a mismatch only if the membership records a disk for that peer.
     const differs = (id: NodeId, disk: string): boolean => {
       const recorded = id in contacts ? diskIn(contacts, id) : undefined
       return recorded !== undefined && recorded !== disk

@@ -192,12 +192,14 @@ export class LogCompaction {
     const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
     // Entries take memory, so the options set a hard limit. Nothing before this index is kept.
+    // Compacting up to `indexWithin(bytes)` leaves at most that many bytes of the journal, if that is possible.
     const oldestAllowed = Math.max(
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
 
-    // Within that limit, keep the most recent entries, and also any older ones that some peer lacks.
+    // Within that limit, keep the most recent entries, and also any older ones that some peer lacks. Compacting up to
+    // `indexBefore(bytes)` leaves at least that many bytes.
     const recent = this.journal.segments.indexBefore(alwaysKeptFraction * keepBytes, this.journal.position)
     return Math.max(oldestAllowed, Math.min(recent, this.reachedByAll()))
   }

@@ -62,7 +62,8 @@ export class SnapshotWriter {
   }
 
   head(snapshot: SnapshotId): DiskError | undefined {
-    // The fixed part of the head depends on the fields that follow it. So leave room for it, and fill it in afterward.
+    // The fixed part of the head depends on the fields that follow it. So `reset` leaves room for it, and it is filled
+    // in afterward.
     const { out } = this
     out.reset(headLength)
     writeSnapshotId(snapshot, out)
@@ -134,6 +135,7 @@ class Parser {
     // The previous block ended in the middle of the head or of a piece, which must now be joined with its rest. If the
     // piece's length is known, only its missing bytes are copied, and the remainder of this block is parsed in place.
     // Otherwise, the whole block is copied.
+    // A piece's length is the first field in `unparsed`.
     const isLengthKnown = this.snapshot !== undefined && unparsed.length >= pieceHeadLength
     const missing = isLengthKnown
       ? pieceHeadLength + viewOf(unparsed).getUint32(0, true) - unparsed.length

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { SnapshotFiles } from './snapshot-files.ts'
 
-// The file `increment-30-2-20-1` leads to the state at index 30 and term 2, from the one at index 20 and term 1.
+// `SnapshotFiles` finds the files that make up the state at a log position: a whole snapshot, and then incremental
+// ones. The file `snapshot-10-1` has the whole state at index 10 and term 1. The file `increment-30-2-20-1` leads to
+// the state at index 30 and term 2, from its base at index 20 and term 1.
 
 test("a snapshot's files are found in reading order, past an incremental one whose base is missing", () => {
   const files = new SnapshotFiles()
@@ -30,8 +32,14 @@ test('a deleted incremental snapshot is forgotten, and another one for the same 
 
   files.delete('increment-20-1-10-1')
   expect(files.of({ index: 20, term: 1 })).toEqual(['snapshot-5-1', 'increment-20-1-5-1'])
+})
+
+test('`clear` forgets incremental snapshots too', () => {
+  const files = new SnapshotFiles()
+  files.add(['snapshot-5-1', 'increment-20-1-5-1'])
 
   files.clear()
+  // With the base back, only the incremental snapshot is missing.
   files.add(['snapshot-5-1'])
   expect(files.of({ index: 20, term: 1 })).toBeUndefined()
 })

@@ -171,7 +171,7 @@ export function leadsTo(name: string, state: Position): boolean {
   return name === snapshotName(state) || name.startsWith(incrementPrefix(state))
 }
 
-/** Returns the position of the state that a full or incremental file produces. */
+/** Returns the position of the state that a file produces. Both kinds of name begin with `kind-index-term`. */
 function positionOf(name: string): Position {
   return { index: indexOf(name), term: Number(name.split('-')[2]) }
 }

@@ -153,6 +153,7 @@ export class SnapshotTaker {
     this.wantsWhole = false
     this.lackedSpace = false
 
+    // An earlier attempt may have left its temporary file behind.
     ports.disk.remove(temporaryFile, (error) => {
       if (this.taking !== taking) return
       if (error !== undefined && error.code !== 'not-found') return this.abandon(error)
@@ -228,6 +229,7 @@ export class SnapshotTaker {
     })
   }
 
+  /** Runs `step` again after one millisecond, so that the event loop can do other work first. */
   private scheduleStep(): void {
     this.core.timers.set('snapshot', 1)
   }

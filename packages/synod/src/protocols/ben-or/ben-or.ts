@@ -22,6 +22,9 @@ export type BenOrEnvironment = Environment<Message, Durable> & Decides
  */
 export const roundsKeptAhead = 64
 
+/** The host numbers decisions like the entries of a log. This protocol makes only one. */
+const decisionIndex = 1
+
 /**
  * A node that runs Ben-Or's randomized binary consensus among n nodes, of which f may be faulty.
  *
@@ -39,9 +42,6 @@ export const roundsKeptAhead = 64
  * The node's own votes are in `state.said`, whose index is the round minus 1. The votes that it has received are in
  * `state.heard`, and the announcements in `state.deciders`. Rounds count from 1, so round 0 means that the node has no
  * input yet. `fold` applies one of the node's own votes, or its decision, to the state.
- *
- * The decision is reported through `env.decide`, which is designed for a log of decisions. There is only one here, so
- * its index is always 1.
  */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
   state: BenOrState = initialState()
@@ -67,7 +67,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   start(): void {
     const { decided, round } = this.state
     if (decided !== undefined) {
-      this.env.decide(1, decided.round, commandOf(decided.value))
+      this.env.decide(decisionIndex, decided.round, commandOf(decided.value))
       this.helpOrStop(decided)
     }
 
@@ -103,7 +103,9 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** Stores votes for later rounds too. Each node has one vote per exchange and round. */
   private onVote({ type, round, value }: Vote, from: NodeId): void {
     const { state } = this
-    if (hasStopped(state) || round < state.round || round > state.round + roundsKeptAhead) return
+    const isPastRound = round < state.round
+    const isTooFarAhead = round > state.round + roundsKeptAhead
+    if (hasStopped(state) || isPastRound || isTooFarAhead) return
 
     const votes = receivedVotes(state, round)[type]
     if (from in votes) return
@@ -120,15 +122,15 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     if (hasStopped(state) || from in state.deciders) return
     state.deciders[from] = message
 
-    const same = this.announcementsOf(message.value)
+    const agreeing = this.announcementsOf(message.value)
     const needed = options.faults === 'crash' ? 1 : options.f + 1
 
     // Our own announcement must name a round, and the others will count it as our vote in all rounds after that one.
     // That is right only if some node had really decided by then. A faulty node might claim too early a round, so we
     // take the latest one claimed, which is no earlier than the claim of an honest node.
-    const latest = Math.max(...same.map(({ round }) => round))
+    const latestRound = Math.max(...agreeing.map(({ round }) => round))
     if (state.decided !== undefined) this.helpOrStop(state.decided)
-    else if (same.length >= needed) this.decide(latest, message.value)
+    else if (agreeing.length >= needed) this.decide(latestRound, message.value)
 
     this.advance()
   }
@@ -155,7 +157,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** Casts the vote of the next exchange, or ends the round after the last one. */
   private endExchange(exchange: Exchange, votes: readonly Choice[]): void {
     const next = exchanges[exchanges.indexOf(exchange) + 1]
-    if (next === undefined || (next === 'confirmation' && !this.confirms)) {
+    const wasLast = next === undefined || (next === 'confirmation' && !this.confirms)
+    if (wasLast) {
       this.endRound(votes)
       return
     }
@@ -180,6 +183,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     // Toss the coin only after the votes are in. An adversary that knew it earlier could choose the votes to match.
     const next = count >= thresholds.adopt ? value : this.toss()
     this.vote('report', state.round + 1, next)
+    // `vote` has advanced `state.round`, so this drops the votes of the round that has just ended.
     state.heard = state.heard.filter(({ round }) => round >= state.round)
   }
 
@@ -202,7 +206,12 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.persist(vote)
 
     for (const id of this.nodes) env.send(id, vote)
-    env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
+    this.setRepeatTimer()
+  }
+
+  /** The delay is random, between `repeat` and twice that. */
+  private setRepeatTimer(): void {
+    this.env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
   }
 
   /** Decides, and announces that to the others. They count the announcement as this node's vote in all later rounds. */
@@ -212,7 +221,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     fold(state, decided)
     env.persist(decided)
     for (const id of this.nodes) if (id !== env.self) env.send(id, decided)
-    env.decide(1, round, commandOf(value))
+    env.decide(decisionIndex, round, commandOf(value))
 
     this.helpOrStop(decided)
   }
@@ -252,10 +261,10 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 
   /** Asks all nodes to send their votes for the current round again. */
   private requestVotes(): void {
-    const { state, env, options } = this
+    const { state, env } = this
     // `sendAhead` does not wait for pending writes to become durable. A request promises nothing, so it need not.
     for (const id of this.nodes) env.sendAhead(id, { type: 'missing', round: state.round })
-    env.setTimer('repeat', options.repeat, 2 * options.repeat)
+    this.setRepeatTimer()
   }
 
   /** Responds to a request with this node's votes in that round, and with its decision. */

@@ -74,7 +74,10 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     const heard: Record<string, Order> = { ...state.heard }
     for (const { from, message } of incoming) {
       const { path, order } = message
-      if (path.at(-1) !== from || path.length !== round || !this.isValidPath(path)) continue
+      const isFromLastGeneral = path.at(-1) === from
+      // A path grows by one general in each round.
+      const isOfThisRound = path.length === round
+      if (!isFromLastGeneral || !isOfThisRound || !this.isValidPath(path)) continue
       if (this.options.orders.includes(order)) heard[this.key(path)] ??= order
     }
     return { order: undefined, heard }

@@ -19,8 +19,8 @@ export interface SignedOptions extends GeneralsOptions {
 }
 
 /**
- * Algorithm SM(m), "signed messages" (§4), for m traitors. It tolerates any number of them, as long as at least two
- * generals are loyal. Run it with `LockStep`.
+ * Algorithm SM(m), "signed messages" (Lamport, Shostak and Pease 1982, §4), for m traitors. It tolerates any number of
+ * them, as long as at least two generals are loyal. Run it with `LockStep`.
  *
  * The commander signs its order. Each other general, a lieutenant, adds its signature to any new order that it sees,
  * and forwards it. After m + 1 rounds, all loyal generals have seen the same orders, and choose among them by one rule.

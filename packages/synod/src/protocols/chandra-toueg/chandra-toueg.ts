@@ -112,7 +112,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     // that case we stay in the round, and send the real one.
     state.estimate = command
     if (state.round === 0) this.enterRound(this.nextRound())
-    else this.sendEstimate(false)
+    else this.sendEstimate()
     return true
   }
 
@@ -168,7 +168,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private enterRound(round: Round): void {
     Object.assign(this.state, { round, acknowledged: false, estimates: {}, proposal: undefined, answers: {} })
     this.persistRound()
-    this.sendEstimate(false)
+    this.sendEstimate()
     this.env.setTimer('again', this.options.againMin, this.options.againMax)
   }
 
@@ -178,7 +178,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /** Sends our estimate to the round's coordinator. `again` is true for a retransmission. */
-  private sendEstimate(again: boolean): void {
+  private sendEstimate(again = false): void {
     const { round, estimate, timestamp } = this.state
     this.env.send(this.coordinator(round), { type: 'estimate', round, estimate, timestamp, again })
   }
@@ -215,8 +215,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
         return this.onAnswer(message, from)
       case 'round':
         // This message tells us the sender's round, which we have joined by now. If `again` is set, the sender is the
-        // coordinator, and still lacks our estimate. In a new round, `enterRound` has just sent that.
-        if (again && !isNewRound && !state.acknowledged) this.sendEstimate(false)
+        // coordinator, and has not heard from us. We send our estimate, unless `enterRound` has just done so, or we are
+        // past that phase.
+        if (again && !isNewRound && !state.acknowledged) this.sendEstimate()
     }
   }
 
@@ -257,7 +258,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private leaveRoundIfSuspected(): void {
     const { round, decided, acknowledged } = this.state
     const coordinator = this.coordinator(round)
-    if (round === 0 || decided !== undefined || !this.detector.suspects(coordinator)) return
+    const isInRound = round > 0 && decided === undefined
+    if (!isInRound || !this.detector.suspects(coordinator)) return
 
     if (!acknowledged) this.env.send(coordinator, { type: 'nack', round, again: false })
     this.enterRound(this.nextRound())
@@ -302,8 +304,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     const { round, proposal } = state
     if (!this.isCoordinator) {
       // We are waiting for the coordinator's decision if we have acknowledged, and otherwise for its proposal.
-      if (state.acknowledged) env.send(this.coordinator(round), { type: 'ack', round, again: true })
-      else this.sendEstimate(true)
+      const again = true
+      if (state.acknowledged) env.send(this.coordinator(round), { type: 'ack', round, again })
+      else this.sendEstimate(again)
     } else if (proposal === undefined) {
       // We are the coordinator, and are waiting for estimates.
       for (const id of this.silentNodes(state.estimates)) env.send(id, { type: 'round', round, again: true })

@@ -35,6 +35,7 @@ export const chandraTouegCodec: Codec<Message, Durable> = {
   readMessage,
   record: writeRecord,
   readRecord,
+  // No message is sent with a lower priority, and none has bulk data attached.
   urgency: () => 'urgent',
   attachment: () => undefined,
 }

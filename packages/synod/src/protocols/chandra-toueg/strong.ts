@@ -17,6 +17,9 @@ import { initialStrongState, type StrongState } from './state.ts'
 /** The effects that `StrongConsensus` needs from its host. */
 export type StrongEnvironment = Environment<StrongMessage, never> & Decides
 
+/** The host numbers decisions like the entries of a log. This protocol makes only one. */
+const decisionIndex = 1
+
 /**
  * Consensus among n nodes of which all but one may crash (Chandra and Toueg 1996, figure 5). It needs a strong (S) or
  * perfect (P) failure detector: one that eventually suspects all crashed nodes, and never suspects some correct one.
@@ -53,6 +56,8 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     this.nodes = nodes
     this.others = nodes.filter((id) => id !== env.self)
     this.options = options
+
+    // The detector runs inside this protocol. Its messages travel wrapped in ours, and its state is part of ours.
     this.detector = options.detector(
       subprotocolEnvironment<DetectorMessage, StrongMessage>(env, 'detector', (message) => ({
         type: 'detector',
@@ -90,6 +95,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   }
 
   timeout(timer: TimerName): void {
+    // The only timer that is not the detector's is `again`, for retransmissions.
     const detectorTimer = subprotocolTimer('detector', timer)
     if (detectorTimer === undefined) {
       this.retransmit()
@@ -171,7 +177,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
     state.decided = value
     this.env.clearTimer('again')
-    this.env.decide(1, state.round, value)
+    this.env.decide(decisionIndex, state.round, value)
   }
 
   /** Sends this round's values again to the nodes that we are waiting for, and asks for theirs. */

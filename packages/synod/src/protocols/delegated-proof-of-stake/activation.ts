@@ -1,9 +1,8 @@
 import type { Branch } from './branch-state.ts'
-import { compareLocks, tellOthers } from '../../chain/index.ts'
-import { checkSpelling, type NodeId } from '../../core/index.ts'
+import { compareLocks } from '../../chain/index.ts'
+import { checkSpelling } from '../../core/index.ts'
 import { branchAfter } from './branch.ts'
 import type { Block } from './block.ts'
-import type { Rules } from './messages.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
@@ -17,7 +16,7 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //   record. It is undefined if the journal has no such record, as when an earlier release wrote the journal.
 
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
-const noActivation = Number.MAX_SAFE_INTEGER
+export const noActivation: number = Number.MAX_SAFE_INTEGER
 
 /** Returns the state of the branch after this block, or undefined if the block is invalid under the rules in force. */
 export function extendBranch({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
@@ -118,36 +117,5 @@ function contradictionError(node: Node, slot: number, stored: number): RangeErro
   return new RangeError(
     `safeElectionsFrom: ${node.options.safeElectionsFrom} would make the irreversible block of slot ${slot} invalid. ` +
       `${advice} Otherwise this node has left their chain, and must join it again with an empty directory.`,
-  )
-}
-
-/**
- * Tells the peers our activation slot, unless it is 0. A peer with an empty journal assumes 0, which would be wrong.
- */
-export function reportRules(node: Node): void {
-  const { safeElectionsFrom = 0 } = node.state
-  if (safeElectionsFrom > 0) tellOthers(node, { type: 'rules', safeElectionsFrom })
-}
-
-/**
- * Handles a peer's report of its activation slot. A node that joins an old chain with an empty journal takes it for a
- * new chain, and would stop following it at some election. The reports reveal that mistake, and this then throws.
- *
- * More than a third of the initial producers must have reported it, because Byzantine ones could otherwise stop any
- * node. `state.dissenters` lists those that have.
- */
-export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
-  const { schedule } = options.genesis
-  const usesDefault = options.safeElectionsFrom === undefined && state.safeElectionsFrom === 0
-  if (!usesDefault || safeElectionsFrom === 0 || !schedule.includes(from)) return
-
-  const reporters = new Set(state.dissenters).add(from)
-  state.dissenters = [...reporters]
-  if (3 * state.dissenters.length <= schedule.length) return
-
-  const value = safeElectionsFrom === noActivation ? 'Infinity' : safeElectionsFrom
-  throw new Error(
-    `${state.dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
-      `Restart this node with the same safeElectionsFrom as the others (${from} has ${value}).`,
   )
 }

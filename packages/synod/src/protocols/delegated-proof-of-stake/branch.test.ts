@@ -20,10 +20,13 @@ import { genesisOf } from './state.ts'
 const genesis = { time: 0, balances: {}, stakes: { x: 3, y: 2, z: 2 }, schedule: ['a', 'b', 'c', 'd'] }
 const options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: 4 }
 const first = genesisOf(options)
-const root: TreeEntry<Block, Branch> = { ...firstBranch(options), block: first, height: 0, arrival: 0 }
+
+/** A block, with the state of the branch that it ends. */
+type Entry = TreeEntry<Block, Branch>
+const root: Entry = { ...firstBranch(options), block: first, height: 0, arrival: 0 }
 
 /** Appends a block, by default in the next slot and from its rightful producer. Returns undefined if it is invalid. */
-function extend(parent: typeof root, content: Partial<Block> = {}): typeof root | undefined {
+function extend(parent: Entry, content: Partial<Block> = {}): Entry | undefined {
   const slot = content.slot ?? parent.block.slot + 1
   const producer = producerOf(slot, parent) ?? ''
   // A block confirms the heights from `confirmsFrom` up to its own. The default continues from its producer's
@@ -34,13 +37,18 @@ function extend(parent: typeof root, content: Partial<Block> = {}): typeof root 
   return branch && { ...branch, block, height: parent.height + 1, arrival: parent.arrival + 1 }
 }
 
+/** Like `extend`, for a block that must be valid. */
+function extendValid(parent: Entry, content: Partial<Block> = {}): Entry {
+  return present(extend(parent, content), 'the block is valid')
+}
+
 /** A stakeholder's vote for producers. Each holder numbers its votes from 1, with `sequence`. */
 function choice(holder: string, producers: string, sequence = 1): Choice {
   return { holder, producers: producers.split(' '), sequence, signature: new Uint8Array() }
 }
 
 test('pitfall N22: a missed turn is skipped without shifting later turns', () => {
-  const firstBlock = present(extend(root), "it is b's turn")
+  const firstBlock = extendValid(root)
 
   expect(firstBlock.block.producer).toBe('b')
   // c misses slot 2. Slot 3 still belongs to d, so c cannot take it. Nor can b use slot 1 again.
@@ -52,12 +60,12 @@ test('pitfall N22: a missed turn is skipped without shifting later turns', () =>
 test('pitfall N22: a new schedule starts once the block that proposes it is irreversible', () => {
   // a has the least stake behind it, so e takes its seat.
   const choices = [choice('x', 'b c d e'), choice('y', 'a b c e')]
-  let entry = present(extend(root, { choices }), 'it contains two choices')
+  let entry = extendValid(root, { choices })
   expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'd', 'e'] })
 
   const states: { irreversible: number; schedule: string }[] = []
   for (let height = 2; height <= 6; height++) {
-    entry = present(extend(entry), 'it is valid')
+    entry = extendValid(entry)
     states.push({ irreversible: entry.irreversible, schedule: entry.schedule.join('') })
   }
 
@@ -70,10 +78,10 @@ test('the old producers make nothing irreversible after the block that replaces 
   const choices = [choice('x', 'e f g h'), choice('y', 'e f g h')]
   // The election is at height 1. The first two producers have already confirmed the heights up to 3 on another branch,
   // so their blocks here confirm nothing. As a result, the first block that passes both stages lies above the election.
-  let entry = present(extend(root, { choices, confirmsFrom: 4 }), 'it contains two choices')
-  entry = present(extend(entry, { confirmsFrom: 4 }), 'it is valid')
+  let entry = extendValid(root, { choices, confirmsFrom: 4 })
+  entry = extendValid(entry, { confirmsFrom: 4 })
 
-  while (entry.next !== undefined) entry = present(extend(entry), 'it is valid')
+  while (entry.next !== undefined) entry = extendValid(entry)
 
   // The new producers start from the election all the same. `term` is the height at which they were elected.
   expect(entry).toMatchObject({ term: 1, proposed: 1, irreversible: 1 })
@@ -81,11 +89,11 @@ test('the old producers make nothing irreversible after the block that replaces 
 })
 
 test('votes that arrive while a schedule waits are counted when it begins', () => {
-  let entry = present(extend(root, { choices: [choice('x', 'a b c e'), choice('y', 'a b c e')] }), 'it is valid')
-  entry = present(extend(entry, { choices: [choice('x', 'a b c f', 2), choice('y', 'a b c f', 2)] }), 'it is valid')
+  let entry = extendValid(root, { choices: [choice('x', 'a b c e'), choice('y', 'a b c e')] })
+  entry = extendValid(entry, { choices: [choice('x', 'a b c f', 2), choice('y', 'a b c f', 2)] })
 
   // `term` is 0 until a new schedule begins.
-  while (entry.term === 0) entry = present(extend(entry), 'it is valid')
+  while (entry.term === 0) entry = extendValid(entry)
 
   expect(entry.schedule).toEqual(['a', 'b', 'c', 'e'])
   expect(entry.next).toEqual({ height: entry.height, schedule: ['a', 'b', 'c', 'f'] })
@@ -101,19 +109,23 @@ test('a vote counts only once, and only from a stakeholder', () => {
   expect(extend(root, { choices: [choice('x', 'a b c d e')] })).toBe(undefined)
 })
 
-test('pitfall N4: an equivocating producer is barred once, and cannot be elected again', () => {
-  /** A proof that the producer has signed two blocks for one slot. `branchAfter` does not verify it. */
-  const caught = (producer: string): Equivocation => ({ producer, slot: 1, blocks: [first, first] })
+/** A proof that the producer has signed two blocks for one slot. `branchAfter` does not verify it. */
+const caught = (producer: string): Equivocation => ({ producer, slot: 1, blocks: [first, first] })
 
-  expect(extend(root, { equivocations: [caught('a'), caught('a')] })).toBe(undefined)
+test('pitfall N4: an equivocating producer is barred, and a second proof against it is invalid', () => {
+  const withProof = extendValid(root, { equivocations: [caught('a')] })
 
-  const withProof = present(extend(root, { equivocations: [caught('a')] }), 'it contains a proof')
   expect(withProof.next?.schedule).toEqual(['b', 'c', 'd'])
   expect(extend(withProof, { equivocations: [caught('a')] })).toBe(undefined)
+  expect(extend(root, { equivocations: [caught('a'), caught('a')] })).toBe(undefined)
+})
 
+test('pitfall N4: a barred producer cannot be elected again', () => {
   const choices = ['x', 'y', 'z'].map((holder) => choice(holder, 'a b c'))
-  expect(extend(root, { equivocations: [caught('a')], choices })?.next?.schedule).toEqual(['b', 'c'])
 
-  // With no producers, the chain would halt.
+  expect(extend(root, { equivocations: [caught('a')], choices })?.next?.schedule).toEqual(['b', 'c'])
+})
+
+test('the schedule stays if every producer is barred, because the chain would otherwise halt', () => {
   expect(extend(root, { equivocations: ['a', 'b', 'c', 'd'].map(caught) })?.next).toBe(undefined)
 })

@@ -23,7 +23,7 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // over when the block that elected it is irreversible. That is a "handover".
 //
 // Stored chains may also have slots before `safeElectionsFrom`, which keep the election rules of earlier releases.
-// The elections and handovers of those slots are in `earlier-rules.ts`.
+// Their elections and handovers are in `earlier-rules.ts`. All later slots follow the "safe" rules in this file.
 //
 // Two fields record the last handover, and both are 0 before the first one:
 //
@@ -46,7 +46,7 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
 export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
   // Under the earlier rules, a handover can come before the electing block, at the height `electedAt`, is irreversible.
   // The old producers may shut down after the handover, so a longer branch must not undo it. The electing block
-  // therefore ranks as irreversible. Under the current rules, it always is irreversible already.
+  // therefore ranks as irreversible. Under the safe rules, it always is irreversible already.
   return { height, term, proposed, irreversible: Math.max(irreversible, electedAt) }
 }
 
@@ -74,7 +74,7 @@ export function branchAfter(
   return afterElection(parent, branch, options, safeElectionsFrom)
 }
 
-/** Holds an election under the current rules. Returns `branch`, with a `next` schedule if the votes elect one. */
+/** Holds an election under the safe rules. Returns `branch`, with a `next` schedule if the votes elect one. */
 function afterElection(
   parent: TreeEntry<Block, Branch>,
   branch: Branch,
@@ -93,7 +93,7 @@ function afterElection(
 }
 
 /**
- * Counts the block's confirmations under the current rules, and begins the next schedule if they make its election
+ * Counts the block's confirmations under the safe rules, and begins the next schedule if they make its election
  * irreversible. Returns undefined if the block confirms a height twice.
  */
 function officeAfter(parent: Branch, block: Block): Office | undefined {
@@ -139,7 +139,10 @@ function choicesAfter(
     const { holder, sequence } = choice
     const hasStake = (genesis.stakes[holder] ?? 0) > 0
     if (!hasStake || !isPossible(choice, producers)) return undefined
-    if (sequence !== (after[holder]?.sequence ?? 0) + 1) return undefined
+
+    // A holder's votes are numbered from 1, without gaps.
+    const expectedSequence = (after[holder]?.sequence ?? 0) + 1
+    if (sequence !== expectedSequence) return undefined
     after[holder] = choice
   }
   return after

@@ -13,7 +13,8 @@ import {
   type Payment,
 } from '../../chain/index.ts'
 import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
-import { activate, checkActivationSlot, extendBranch, onRules, reportRules } from './activation.ts'
+import { activate, checkActivationSlot, extendBranch } from './activation.ts'
+import { onRules, reportRules } from './rule-reports.ts'
 import type { Block } from './block.ts'
 import type { Branch } from './branch-state.ts'
 import { isSigned } from './choice.ts'
@@ -80,7 +81,7 @@ export class DelegatedProofOfStake
   }
 
   start(): void {
-    // A chain that an earlier release has started switches to the current election rules at an agreed slot. Determine
+    // A chain that an earlier release has started switches to the safe election rules at an agreed slot. Determine
     // that slot (`activation.ts`).
     activate(this)
 
@@ -115,6 +116,7 @@ export class DelegatedProofOfStake
     return castVote(this, producers)
   }
 
+  /** The only timer is `turn`, which fires once per slot. */
   timeout(_timer: TimerName): void {
     this.onTurn()
   }
@@ -158,7 +160,8 @@ export class DelegatedProofOfStake
 
     // Clocks differ, so accept a block up to a third of a slot early. An even earlier block is dropped without being
     // marked invalid, because it may become valid later.
-    const isDue = env.date() + options.blockInterval / 3 >= this.startOf(block.slot)
+    const clockTolerance = options.blockInterval / 3
+    const isDue = env.date() + clockTolerance >= this.startOf(block.slot)
     if (!isDue || chain.tree.has(block.id) || !isMadeByProducer(state.ledger.chain, block, env)) return false
 
     // `open` lists the blocks that are not irreversible yet, and `placeBlock` appends to it.

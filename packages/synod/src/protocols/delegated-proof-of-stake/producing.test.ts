@@ -40,14 +40,19 @@ function expectFinalityResumes(world: Producers): void {
 }
 
 test.each(['a', 'b', 'c'])('finality resumes after the clock of %s was hours ahead', (id) => {
-  expectFinalityResumes(afterClockErrors({ [id]: 4 * hours }))
+  const world = afterClockErrors({ [id]: 4 * hours })
+
+  expectFinalityResumes(world)
 })
 
 test('finality resumes after two clocks were ahead together', () => {
-  expectFinalityResumes(afterClockErrors({ a: 4 * hours, b: 4 * hours }))
+  const world = afterClockErrors({ a: 4 * hours, b: 4 * hours })
+
+  expectFinalityResumes(world)
 })
 
 test('finality resumes after a producer has started with a clock that was ahead', () => {
+  // b restarts once while its clock is wrong, and once more after the correction.
   const world = afterClockErrors({ b: 4 * hours }, (running) => restart(running, 'b'))
   restart(world, 'b')
 
@@ -55,7 +60,9 @@ test('finality resumes after a producer has started with a clock that was ahead'
 })
 
 test('finality resumes after a clock was before the genesis', () => {
-  expectFinalityResumes(afterClockErrors({ b: -4 * hours }))
+  const world = afterClockErrors({ b: -4 * hours })
+
+  expectFinalityResumes(world)
 })
 
 test('a producer does not sign a slot again when its time really comes', () => {
@@ -66,6 +73,7 @@ test('a producer does not sign a slot again when its time really comes', () => {
 
   world.runFor(90 * turn)
 
+  // A producer stores each block that it signs as a `produced` record.
   const slots = world.disk('b').flatMap((record) => (record.type === 'produced' ? [record.block.slot] : []))
   expect(signedEarly).not.toEqual([])
   expect(new Set(slots).size).toBe(slots.length)

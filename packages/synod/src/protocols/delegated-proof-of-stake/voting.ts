@@ -75,8 +75,8 @@ function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
   const hasStake = (options.genesis.stakes[holder] ?? 0) > 0
   if (!hasStake || !isPossible(choice, options.producers)) return false
 
-  const recorded = lastSequenceIn(entryOf(node, chain.head), holder)
-  return sequence > recorded && sequence <= recorded + choicesAheadMax && !isPending(node, choice)
+  const lastInChain = lastSequenceIn(entryOf(node, chain.head), holder)
+  return sequence > lastInChain && sequence <= lastInChain + choicesAheadMax && !isPending(node, choice)
 }
 
 /** Whether a vote with this holder and number is being kept. A holder's pending votes are sorted by number. */

@@ -8,7 +8,10 @@ import { DolevStrong } from './dolev-strong.ts'
 import type { Message } from './messages.ts'
 
 // Goal: all honest nodes decide the same value. A broadcast takes (n − 1)² messages with an honest sender, and always
-// fewer than 2n(n − 1). Method: run groups of up to ten nodes in rounds. `run.sent` counts the honest nodes' messages.
+// fewer than 2n(n − 1). Method: run groups of up to ten nodes in rounds.
+//
+// In a `LockStepRun`, `send` returns the honest nodes' messages for one round, `deliver` ends that round, and `sent`
+// counts those messages. `messagesOf(n, value, create)` returns that count for a run of the nodes n0, n1 and so on.
 
 test("with real Ed25519 signatures, all nodes decide the sender's value", () => {
   const nodes = ['a', 'b', 'c']
@@ -23,7 +26,7 @@ test("with real Ed25519 signatures, all nodes decide the sender's value", () => 
   while (!run.isOver) run.deliver(run.send())
 
   expect([...run.decisions().values()]).toEqual(['red', 'red', 'red'])
-  expect(run.sent).toBe(4)
+  expect(run.sent).toBe((nodes.length - 1) ** 2)
 })
 
 const sizes = [2, 3, 4, 5, 7, 10]
@@ -51,6 +54,7 @@ test.each(sizes)(
     )
 
     const port = { self: 'n0', ...run.signatures.port('n0') }
+    // The sender signs each receiver's own name as the value, so all values differ.
     const conflicting = nodes.slice(1).map((to): Envelope<Message> => {
       return { from: 'n0', to, message: countersigned(port, scope, { value: to, signatures: [] }) }
     })

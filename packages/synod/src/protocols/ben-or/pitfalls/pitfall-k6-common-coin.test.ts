@@ -16,11 +16,12 @@ test.each([1, 2, 3])('without confirmation, two nodes disagree for 1,000 rounds 
 
 describe('with confirmation', () => {
   test.each([
-    [3, 1],
-    [7, 3],
-    [11, 5],
-  ])('n = %i, f = %i: the first decision comes in round 3 on average', (n, f) => {
-    const rounds = Array.from({ length: 300 }, (_, i) => roundsWithConfirmation(n, f, i + 1))
+    { n: 3, f: 1 },
+    { n: 7, f: 3 },
+    { n: 11, f: 5 },
+  ])('n = $n, f = $f: the first decision comes in round 3 on average', ({ n, f }) => {
+    const seeds = Array.from({ length: 300 }, (_, i) => i + 1)
+    const rounds = seeds.map((seed) => roundsWithConfirmation(n, f, seed))
 
     // `margin` is half the width of the average's 99.9% confidence interval.
     const { average, margin } = mean(rounds)

@@ -16,7 +16,8 @@ test.each([
 ] as const)('$faults faults, n = $n, f = $f: $expected rounds on average', ({ n, f, faults, expected, runs }) => {
   expect(expectedRounds(n, { f, faults })).toBeCloseTo(expected)
 
-  const samples = Array.from({ length: runs }, (_, i) => roundsAgainstTheWorst(n, { f, faults }, 1000 + i))
+  const seeds = Array.from({ length: runs }, (_, i) => 1000 + i)
+  const samples = seeds.map((seed) => roundsAgainstTheWorst(n, { f, faults }, seed))
   const { average, margin } = mean(samples)
   expect(Math.abs(average - expected)).toBeLessThan(margin)
 })

@@ -1,0 +1,32 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { chainOptions, headOf, startProducers } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
+import { Reader } from '../../core/index.ts'
+import { delegatedProofOfStakeCodec } from './codec.ts'
+import type { Durable } from './messages.ts'
+
+// Goal: a journal that an earlier release has written still leads to the same chain. In the options, 'abcd' stands for
+// the initial producers a, b, c and d.
+
+test('a chain that 467ed4c1 has stored, with forks and early handovers, opens at the same head', () => {
+  // The file has the journal records of one node, which the build of that commit wrote, and the state that they led to.
+  const stored = JSON.parse(readFileSync(new URL('testdata/stored-chain.json', import.meta.url), 'utf8'))
+  const stakes = { a: 3, b: 2, e: 2, f: 1 }
+  const world = startProducers('abcdef', chainOptions('abcd', stakes))
+
+  // Replace the node's journal with the stored one.
+  world.crash(stored.node)
+  const disk = world.disk(stored.node) as Durable[]
+  disk.length = 0
+  for (const base64 of stored.records) {
+    const reader = new Reader(Buffer.from(base64, 'base64'))
+    disk.push(delegatedProofOfStakeCodec.readRecord(reader))
+  }
+  world.start(stored.node)
+
+  const node = world.node(stored.node)
+  expect(node.chain.head).toBe(stored.head)
+  expect(node.state.decided).toHaveLength(stored.decided)
+  expect(headOf(node).schedule).toEqual(stored.schedule)
+  expect(disk, 'it writes nothing that the earlier release cannot read').toHaveLength(stored.records.length)
+})
