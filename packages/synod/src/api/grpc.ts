@@ -22,7 +22,8 @@
  *
  * @module
  */
-export { connect, type ChannelOptions, type ChannelTls, type GrpcChannel } from '../grpc/client/client.ts'
+export type { ChannelOptions, GrpcChannel } from '../grpc/client/channel.ts'
+export { connect, type ChannelTls } from '../grpc/client/client.ts'
 export type { ClientStream, ClientStreamHandler } from '../grpc/client/outgoing-stream.ts'
 export { GrpcError, type CallOptions, type UnaryOptions } from '../grpc/client/outgoing.ts'
 export { defaultLimits, type Limits } from '../grpc/limits.ts'
@@ -30,7 +31,8 @@ export type { StreamHandler, Streaming, Unary } from '../grpc/server/handler.ts'
 export type { PageInParts, PageRequest, Pages } from '../grpc/server/page-request.ts'
 export type { Route, StreamRoute, UnaryRoute } from '../grpc/server/routes.ts'
 export type { ServerTls } from '../grpc/server/secure-listener.ts'
-export { serve, type GrpcServer, type ServeOptions } from '../grpc/server/server.ts'
+export type { GrpcServer, ServeOptions } from '../grpc/server/server-api.ts'
+export { serve } from '../grpc/server/server.ts'
 export { Code } from '../grpc/status.ts'
 
 // Deprecated names that earlier releases exported.

@@ -61,8 +61,15 @@ const smallCases: Expected[] = parseHistories(smallCasesText).map((history, i) =
 
 const all = [...jepsen, ...keyValues, ...smallCases]
 
+function historyNamed(wanted: string): History {
+  const found = all.find(({ name }) => name === wanted)
+  return present(found, `${wanted} exists`).history
+}
+
 test('all 102 + 6 + 9 histories are there', () => {
-  expect([jepsen.length, keyValues.length, smallCases.length]).toEqual([102, 6, 9])
+  expect(jepsen).toHaveLength(102)
+  expect(keyValues).toHaveLength(6)
+  expect(smallCases).toHaveLength(9)
   expect(jepsen.filter(({ verdict }) => verdict === 'linearizable')).toHaveLength(23)
 })
 
@@ -71,14 +78,28 @@ describe('the search checks', () => {
     expect(check(history, modelOf(history)).outcome).toBe(verdict)
   })
 
-  test('all of them in at most five million steps, and c50-bad in at most 100,000', () => {
+  test('all of them in at most five million steps', () => {
     const steps = all.map(({ history }) => check(history, modelOf(history)).steps)
-    expect(steps.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(5_000_000)
 
-    const bad = keyValues.find(({ name }) => name === 'c50-bad.txt')
-    expect(bad && check(bad.history, modelOf(bad.history)).steps).toBeLessThanOrEqual(100_000)
+    expect(steps.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(5_000_000)
+  })
+
+  test('the violation among 50 clients in at most 100,000 steps', () => {
+    const history = historyNamed('c50-bad.txt')
+
+    expect(check(history, modelOf(history)).steps).toBeLessThanOrEqual(100_000)
   })
 })
+
+/** Feeds the events one by one, and expects each verdict to be that of the search on the events so far. */
+function expectAgreementAfterEachEvent(name: string, history: History): void {
+  const checker = new IncrementalChecker(modelOf(history))
+  for (const [i, event] of history.events.entries()) {
+    const verdict = checker.feed(event)
+    const prefix = { ...history, events: history.events.slice(0, i + 1) }
+    expect(verdict, `${name}, event ${i + 1}`).toBe(check(prefix, modelOf(history)).outcome)
+  }
+}
 
 describe('the incremental checker agrees', () => {
   // The checker keeps every _configuration_, which is one way in which the events so far may have taken effect. With
@@ -104,24 +125,10 @@ describe('the incremental checker agrees', () => {
   )
 
   test('after each event of the small cases', () => {
-    for (const { history } of smallCases) {
-      const checker = new IncrementalChecker(modelOf(history))
-      for (const [i, event] of history.events.entries()) {
-        const prefix = { ...history, events: history.events.slice(0, i + 1) }
-        expect(checker.feed(event), `${history.name ?? ''}, event ${i + 1}`).toBe(
-          check(prefix, modelOf(history)).outcome,
-        )
-      }
-    }
+    for (const { name, history } of smallCases) expectAgreementAfterEachEvent(name, history)
   })
 
   test('after each event of a non-linearizable history', () => {
-    const log = jepsen.find(({ name }) => name === 'etcd_000.log')
-    const { history } = present(log, 'the first Jepsen log exists')
-    const checker = new IncrementalChecker(modelOf(history))
-    for (const [i, event] of history.events.entries()) {
-      const prefix = { ...history, events: history.events.slice(0, i + 1) }
-      expect(checker.feed(event), `event ${i + 1}`).toBe(check(prefix, modelOf(history)).outcome)
-    }
+    expectAgreementAfterEachEvent('etcd_000.log', historyNamed('etcd_000.log'))
   })
 })

@@ -33,7 +33,7 @@ export type {
 } from './models/store-operations.ts'
 export { Recorder } from './recorder.ts'
 export { IncrementalChecker } from './incremental.ts'
-export { draw } from './drawing.ts'
+export { draw } from './draw.ts'
 export type { Drawing, DrawnCall, Partial } from './drawing.ts'
 export { explain } from './explain.ts'
 export type { Explanation } from './explain.ts'

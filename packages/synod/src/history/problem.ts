@@ -35,7 +35,7 @@ export interface Problem<Operation, Result> {
   readonly classes: readonly CallClass<Operation, Result>[]
   /**
    * For each unknown call, the rank after which it cannot take effect, or `noDeadline`. The index is the call's number
-   * minus `completedCount`.
+   * minus `completedCount`. Only a completed call that `explain` has made optional has a deadline: its return.
    */
   readonly deadline: Int32Array
   /**
@@ -47,11 +47,14 @@ export interface Problem<Operation, Result> {
   readonly twin: Int32Array
 }
 
+// The two kinds of `End`. At the same time, invocations sort first.
+const invocationEnd = 0
+const returnEnd = 1
+
 /** One end of a call's interval: its invocation or its return. */
 interface End {
   readonly time: number
-  /** 0 for an invocation and 1 for a return, so that invocations sort first. */
-  readonly kind: 0 | 1
+  readonly kind: typeof invocationEnd | typeof returnEnd
   readonly call: number
 }
 
@@ -68,16 +71,16 @@ export function arrange<Operation, Result, State>(
   const completed = inOrder.filter(({ outcome }) => outcome === 'ok')
   const calls = [...completed, ...inOrder.filter(({ outcome }) => outcome !== 'ok')]
 
-  const ends: End[] = calls.map(({ invoked }, call) => ({ time: invoked, kind: 0, call }))
+  const ends: End[] = calls.map(({ invoked }, call) => ({ time: invoked, kind: invocationEnd, call }))
   for (const [call, { returned }] of calls.entries())
-    if (Number.isFinite(returned)) ends.push({ time: returned, kind: 1, call })
+    if (Number.isFinite(returned)) ends.push({ time: returned, kind: returnEnd, call })
   ends.sort((a, b) => a.time - b.time || a.kind - b.kind || a.call - b.call)
 
   const invokedRank = new Int32Array(calls.length)
   const returnedRank = new Int32Array(completed.length)
   const deadline = new Int32Array(calls.length - completed.length).fill(noDeadline)
   for (const [rank, { kind, call }] of ends.entries()) {
-    if (kind === 0) invokedRank[call] = rank
+    if (kind === invocationEnd) invokedRank[call] = rank
     else if (call < completed.length) returnedRank[call] = rank
     else deadline[call - completed.length] = rank
   }

@@ -47,13 +47,13 @@ test('a returned history is not affected by later events', () => {
   expect(recorder.history().events).toHaveLength(9)
 })
 
-test.each<[string, (recorder: Recorder<StoreOperation, StoreResult>) => void]>([
-  ['a second operation in flight', (recorder) => recorder.invoke('b', 7, { type: 'get', key: 'k' })],
-  ['a second result', (recorder) => recorder.ok('a', 7, { type: 'put', revision: 3 })],
-  ['a rejection after a result', (recorder) => recorder.rejected('a', 7, 'twice')],
-  ['an outcome without an invocation', (recorder) => recorder.unknown('nobody', 7, 'timeout')],
-  ['a time that goes back', (recorder) => recorder.invoke('a', 5, { type: 'get', key: 'k' })],
-])('the recorder refuses %s', (_, misuse) => {
+test.each<{ name: string; misuse: (recorder: Recorder<StoreOperation, StoreResult>) => void }>([
+  { name: 'a second operation in flight', misuse: (recorder) => recorder.invoke('b', 7, { type: 'get', key: 'k' }) },
+  { name: 'a second result', misuse: (recorder) => recorder.ok('a', 7, { type: 'put', revision: 3 }) },
+  { name: 'a rejection after a result', misuse: (recorder) => recorder.rejected('a', 7, 'twice') },
+  { name: 'an outcome without an invocation', misuse: (recorder) => recorder.unknown('nobody', 7, 'timeout') },
+  { name: 'a time that goes back', misuse: (recorder) => recorder.invoke('a', 5, { type: 'get', key: 'k' }) },
+])('the recorder refuses $name', ({ misuse }) => {
   const recorder = recorded()
 
   expect(() => misuse(recorder)).toThrow(AssertionFailed)

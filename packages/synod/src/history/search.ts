@@ -4,7 +4,8 @@ import type { Model } from './model.ts'
 import { classAt, noDeadline } from './problem.ts'
 import type { Problem } from './problem.ts'
 import { States } from './states.ts'
-import { CallSet, Visited } from './visited.ts'
+import { CallSet } from './call-set.ts'
+import { Visited } from './visited.ts'
 
 /** The result of a search. `paused` means that it has used up its steps, and can be resumed. */
 export type SearchResult = 'linearizable' | 'not-linearizable' | 'paused'
@@ -35,7 +36,8 @@ const byForce = 1
  * - Times are _ranks_: positions in the order of all invocations and returns.
  *
  * An unknown call may have a _deadline_, the rank after which it can no longer take effect. Placing a call that was
- * invoked after that rank _passes_ the deadline: from then on, the unknown call cannot be placed.
+ * invoked after that rank _passes_ the deadline: from then on, the unknown call cannot be placed. Deadlines occur only
+ * when `explain` makes a completed call optional, to see whether it matters.
  *
  * The search is a loop instead of a recursion, so that it can pause. `depth` is the number of placed calls, and the
  * search looks for the next one in three phases:
@@ -114,9 +116,8 @@ export class Search<Operation, Result, State> {
 
     this.placedCompleted = new CallSet(completedCount)
     this.placedUnknown = new CallSet(calls.length - completedCount)
-    this.unexpiredUnknown = problem.deadline.some((rank) => rank < noDeadline)
-      ? new CallSet(calls.length - completedCount)
-      : undefined
+    const hasDeadlines = problem.deadline.some((rank) => rank < noDeadline)
+    this.unexpiredUnknown = hasDeadlines ? new CallSet(calls.length - completedCount) : undefined
     this.latestInvocation = new Int32Array(calls.length + 1).fill(-1)
     this.visited = new Visited(this.placedCompleted.words.length, this.placedUnknown.words.length, meter)
 
@@ -229,14 +230,17 @@ export class Search<Operation, Result, State> {
     // Unknown calls are numbered in order of invocation. If this one was invoked too late, so were all further ones.
     if (call === calls.length || this.at(invokedRank, call) > this.firstReturn()) return false
 
-    const isAvailable =
-      !this.placedUnknown.has(call - completedCount) &&
-      this.at(deadline, call - completedCount) >= this.at(this.latestInvocation, this.depth)
+    const unknownIndex = call - completedCount
+    const isExpired = this.at(deadline, unknownIndex) < this.at(this.latestInvocation, this.depth)
+    const isAvailable = !isExpired && !this.placedUnknown.has(unknownIndex)
+
     // Identical unknown calls are interchangeable, so only one order of them is tried: a call waits until its "twin",
     // an identical earlier call, is placed. A call without a twin has -1.
     const earlierTwin = this.at(twin, call)
-    const isCandidate = isAvailable && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - completedCount))
-    const after = isCandidate && this.isClientReady(call) ? this.tryCall(call) : doesNotFit
+    const waitsForTwin = earlierTwin >= 0 && !this.placedUnknown.has(earlierTwin - completedCount)
+
+    const isCandidate = isAvailable && !waitsForTwin && this.isClientReady(call)
+    const after = isCandidate ? this.tryCall(call) : doesNotFit
 
     // An unknown call may be left out, so placing it is pointless unless it fits and changes the state.
     if (after === doesNotFit || after === this.state || this.overwritesLastCall(call, after)) this.cursor++
@@ -397,6 +401,7 @@ export class Search<Operation, Result, State> {
     return previous < 0 || this.placedCompleted.has(previous)
   }
 
+  /** `array[i]`, with a bounds check. */
   private at(array: Int32Array, i: number): number {
     const value = array[i]
     assert(value !== undefined, 'the index must be within bounds')

@@ -25,6 +25,12 @@ const stateOverhead = 120
 /** The number of integers in one slot of the transition table. */
 const transitionWidth = 3
 
+/** The number of slots that each table begins with. It is a power of two, so that a bit mask selects a slot. */
+const initialSlots = 64
+
+/** Stands for the next state's ID if a call's result is impossible. */
+const impossible = -1
+
 /**
  * Gives each of a model's states a small integer ID for a linearizability search, and caches the transitions between
  * them. A _call class_ is the ID of an operation together with its result.
@@ -44,12 +50,12 @@ export class States<Operation, Result, State> {
   /** The hashes of the encodings, so that growing a table is fast (porcupine#44). */
   private readonly hashes: number[] = []
   /** Finds a state by its encoding. Each slot is one integer: the state's ID plus 1. */
-  private stateTable = new Int32Array(64)
+  private stateTable = new Int32Array(initialSlots)
   /**
    * Finds a transition by its state and call class. Each slot is three consecutive integers: the state's ID plus 1, the
    * call class, and the ID of the next state or -1. A slot's _offset_ is the index of its first integer.
    */
-  private transitionTable = new Int32Array(transitionWidth * 64)
+  private transitionTable = new Int32Array(transitionWidth * initialSlots)
   private transitionCount = 0
 
   constructor(model: Model<Operation, Result, State>, problem: Problem<Operation, Result>, meter: Meter) {
@@ -65,7 +71,7 @@ export class States<Operation, Result, State> {
    */
   intern(state: State): number {
     const { encode } = this.model
-    if (encode === 'lineage') return this.add(state, '', 0)
+    if (encode === 'lineage') return this.add(state, /* text */ '', /* hash */ 0)
 
     const text = encode(state)
     const hash = hashText(text)
@@ -93,7 +99,7 @@ export class States<Operation, Result, State> {
     let offset = this.firstOffset(stateId, callClass)
     while (this.transitionTable[offset] !== 0) {
       if (this.transitionTable[offset] === stateId + 1 && this.transitionTable[offset + 1] === callClass)
-        return this.transitionTable[offset + 2] ?? -1
+        return this.transitionTable[offset + 2] ?? impossible
       offset = this.offsetAfter(offset)
     }
 
@@ -117,11 +123,12 @@ export class States<Operation, Result, State> {
 
   /** Returns the ID of a step's resulting state, or -1 if the step was not possible. */
   private idAfter(after: State | undefined, before: State, beforeId: number): number {
-    if (after === undefined) return -1
+    if (after === undefined) return impossible
     return after === before ? beforeId : this.intern(after)
   }
 
   private add(state: State, text: string, hash: number): number {
+    // A string takes up to two bytes for each code unit.
     const encodingBytes = 2 * text.length
     const valueBytes = this.model.sizeOf?.(state) ?? encodingBytes
     this.meter.take(stateOverhead + encodingBytes + valueBytes)
@@ -135,6 +142,7 @@ export class States<Operation, Result, State> {
   /** Returns the offset in `transitionTable` at which the lookup for this state and call class begins. */
   private firstOffset(stateId: number, callClass: number): number {
     const slotCount = this.transitionTable.length / transitionWidth
+    // Multiplying by a large odd constant spreads the small state IDs over all 32 bits.
     const hash = mix(Math.imul(stateId, 0x9e3779b1) ^ callClass)
     return transitionWidth * (hash & (slotCount - 1))
   }

@@ -1,46 +1,19 @@
 import { assert, present } from '../core/index.ts'
+import type { CallSet } from './call-set.ts'
 import { LimitReached } from './limits.ts'
 import type { Meter } from './limits.ts'
 import { mix } from './states.ts'
 
-/**
- * A bit set of call numbers, with 32 in each word. A search places calls roughly in order, so a typical set looks like
- * `full, full, mixed, mixed, empty, empty`. `low` and `high` delimit the mixed words, which alone need to be stored.
- */
-export class CallSet {
-  readonly words: Int32Array
-  /** The index of the first word that is not full. */
-  low = 0
-  /** The index of the last word that is not empty. */
-  high = -1
-
-  constructor(size: number) {
-    this.words = new Int32Array(Math.ceil(size / 32))
-  }
-
-  has(i: number): boolean {
-    return (((this.words[i >>> 5] ?? 0) >>> (i & 31)) & 1) === 1
-  }
-
-  add(i: number): void {
-    const word = i >>> 5
-    this.words[word] = (this.words[word] ?? 0) | (1 << (i & 31))
-    if (word > this.high) this.high = word
-    // A word with all 32 bits set equals -1.
-    while (this.words[this.low] === -1) this.low++
-  }
-
-  delete(i: number): void {
-    const word = i >>> 5
-    this.words[word] = (this.words[word] ?? 0) & ~(1 << (i & 31))
-    if (word < this.low) this.low = word
-    while (this.high >= 0 && this.words[this.high] === 0) this.high--
-  }
-}
-
 /** The usual length of a chunk, in 32-bit words. */
 const chunkWords = 1 << 16
 
+/** The length that the first chunk begins with, because most histories need little of it. */
+const firstChunkWords = 512
+
+// The offsets of an entry's fields. See the layout below.
+const stateField = 1
+const lowField = 2
+const wordCountField = 3
 /** The number of words at the start of an entry, before those of its calls. */
 const entryHeaderWords = 4
 
@@ -113,12 +86,13 @@ export class Visited {
     return true
   }
 
-  /** Whether the entry at `address` has this state and these completed calls. The offsets follow the layout above. */
+  /** Whether the entry at `address` has this state and these completed calls. */
   private isEntry(address: number, { words, low, high }: CallSet, state: number): boolean {
     const chunk = this.chunkOf(address)
     const offset = address & (this.chunkLength - 1)
     const length = Math.max(0, high - low + 1)
-    if (chunk[offset + 1] !== state || chunk[offset + 2] !== low || chunk[offset + 3] !== length) return false
+    if (chunk[offset + stateField] !== state) return false
+    if (chunk[offset + lowField] !== low || chunk[offset + wordCountField] !== length) return false
     for (let i = 0; i < length; i++) if (chunk[offset + entryHeaderWords + i] !== words[low + i]) return false
     return true
   }
@@ -158,9 +132,9 @@ export class Visited {
     const chunk = this.chunkOf(address)
     const offset = address & (this.chunkLength - 1)
     chunk[offset] = set
-    chunk[offset + 1] = state
-    chunk[offset + 2] = low
-    chunk[offset + 3] = length
+    chunk[offset + stateField] = state
+    chunk[offset + lowField] = low
+    chunk[offset + wordCountField] = length
     for (let i = 0; i < length; i++) chunk[offset + entryHeaderWords + i] = words[low + i] ?? 0
     return address
   }
@@ -181,8 +155,7 @@ export class Visited {
     if (this.used + words > this.chunkLength) {
       // Addresses are stored as signed 32-bit integers.
       if ((this.chunks.length + 1) * this.chunkLength > 0x7fff_ffff) throw new LimitReached('memory')
-      // Most histories need little of their first chunk, so it begins small.
-      const length = this.chunks.length === 0 ? Math.min(this.chunkLength, 512) : this.chunkLength
+      const length = this.chunks.length === 0 ? Math.min(this.chunkLength, firstChunkWords) : this.chunkLength
       this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
       this.chunks.push(new Int32Array(length))
       this.used = 0

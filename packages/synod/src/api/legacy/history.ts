@@ -5,7 +5,7 @@
 // Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
 // path, and not to Synod's own use of the same code.
 
-export { /** @deprecated Use `explain`. */ draw } from '../../history/drawing.ts'
+export { /** @deprecated Use `explain`. */ draw } from '../../history/draw.ts'
 export { /** @deprecated Use `explain`. */ type Drawing } from '../../history/drawing.ts'
 export { /** @deprecated Use `explain`. */ type DrawnCall } from '../../history/drawing.ts'
 export { /** @deprecated Internal, with no public replacement. */ type Partial } from '../../history/drawing.ts'

@@ -19,12 +19,12 @@ class Response {
   state: 'waiting' | 'granted' | 'aborted' = 'waiting'
   readonly claim: MemoryClaim
 
-  constructor(account: MemoryAccount, megabytes: number) {
+  constructor(account: MemoryAccount, bytes: number) {
     this.claim = account.claim(this)
     const grant = (): void => {
       this.state = 'granted'
     }
-    const isReserved = this.claim.reserveResponse(megabytes * megabyte, grant)
+    const isReserved = this.claim.reserveResponse(bytes, grant)
     if (isReserved) grant()
   }
 
@@ -35,41 +35,49 @@ class Response {
   }
 }
 
-/** Advances the clock, and returns the states of these responses, separated by spaces. */
-function statesAfter(seconds: number, ...responses: Response[]): string {
+function advanceSeconds(seconds: number): void {
   vi.advanceTimersByTime(seconds * 1000)
-  return responses.map(({ state }) => state).join(' ')
+}
+
+/** Replaces each response with its state. */
+function statesOf(responses: Record<string, Response>): Record<string, Response['state']> {
+  return Object.fromEntries(Object.entries(responses).map(([name, { state }]) => [name, state]))
 }
 
 test('a response larger than the budget is served alone, and does not delay smaller ones', () => {
   const account = new MemoryBudget({ connectionBytesMax: 10 * megabyte }).account()
-  const first = new Response(account, 200)
-  const second = new Response(account, 200)
-  const small = new Response(account, 1)
-  expect(statesAfter(1, first, second, small)).toBe('granted waiting granted')
+  const first = new Response(account, 200 * megabyte)
+  const second = new Response(account, 200 * megabyte)
+  const small = new Response(account, megabyte)
+  advanceSeconds(1)
+  expect(statesOf({ first, second, small })).toEqual({ first: 'granted', second: 'waiting', small: 'granted' })
 
   first.claim.release()
-  expect(statesAfter(1, second)).toBe('granted')
+  advanceSeconds(1)
+  expect(second.state).toBe('granted')
 })
 
 test('connections take turns when the total is exhausted, and a cancelled call leaves the queue', () => {
   const budget = new MemoryBudget({ totalBytesMax: 10 * megabyte })
   const busy = budget.account()
   const other = budget.account()
-  const a = new Response(busy, 10)
-  const cancelled = new Response(busy, 10)
-  const b = new Response(busy, 10)
-  const c = new Response(busy, 10)
-  const late = new Response(other, 10)
+  const a = new Response(busy, 10 * megabyte)
+  const cancelled = new Response(busy, 10 * megabyte)
+  const b = new Response(busy, 10 * megabyte)
+  const c = new Response(busy, 10 * megabyte)
+  const late = new Response(other, 10 * megabyte)
 
   // Only `a` has its memory. The cancelled call is never granted any, so its state stays 'waiting'.
   cancelled.claim.release()
   a.claim.release()
-  expect(statesAfter(1, cancelled, b, c, late)).toBe('waiting granted waiting waiting')
+  advanceSeconds(1)
+  expect(cancelled.state).toBe('waiting')
+  expect(statesOf({ b, c, late })).toEqual({ b: 'granted', c: 'waiting', late: 'waiting' })
 
   // The other connection is next, although c has waited longer.
   b.claim.release()
-  expect(statesAfter(1, c, late)).toBe('waiting granted')
+  advanceSeconds(1)
+  expect(statesOf({ c, late })).toEqual({ c: 'waiting', late: 'granted' })
 
   late.claim.release()
   c.claim.release()
@@ -79,43 +87,52 @@ test('connections take turns when the total is exhausted, and a cancelled call l
 test('a stalled response is aborted only once it blocks another connection, and a slow one never', () => {
   const budget = new MemoryBudget({ totalBytesMax: 10 * megabyte })
   // A response is granted while the budget has any room left, so these two exceed it together.
-  const slow = new Response(budget.account(), 6)
-  const stalled = new Response(budget.account(), 6)
+  const slow = new Response(budget.account(), 6 * megabyte)
+  const stalled = new Response(budget.account(), 6 * megabyte)
+  // This is just above the 16 KiB that count as progress.
   setInterval(() => (slow.movedBytes += 20_000), 1000)
-  expect(statesAfter(600, slow, stalled)).toBe('granted granted')
+  advanceSeconds(600)
+  expect(statesOf({ slow, stalled })).toEqual({ slow: 'granted', stalled: 'granted' })
 
   // A third response finds the budget full. After five seconds of that, the stalled one has to give way.
-  const blocked = new Response(budget.account(), 6)
-  expect(statesAfter(6, slow, stalled, blocked)).toBe('granted aborted granted')
+  const blocked = new Response(budget.account(), 6 * megabyte)
+  advanceSeconds(6)
+  expect(statesOf({ slow, stalled, blocked })).toEqual({ slow: 'granted', stalled: 'aborted', blocked: 'granted' })
 })
 
 test('a stalled response that blocks only its own connection has the whole stall timeout', () => {
   const account = new MemoryBudget({ connectionBytesMax: 10 * megabyte }).account()
-  const stalled = new Response(account, 20)
-  const next = new Response(account, 20)
+  const stalled = new Response(account, 20 * megabyte)
+  const next = new Response(account, 20 * megabyte)
 
   // The default stall timeout is 60 seconds.
-  expect(statesAfter(50, stalled, next)).toBe('granted waiting')
-  expect(statesAfter(11, stalled, next)).toBe('aborted granted')
+  advanceSeconds(50)
+  expect(statesOf({ stalled, next })).toEqual({ stalled: 'granted', next: 'waiting' })
+
+  advanceSeconds(11)
+  expect(statesOf({ stalled, next })).toEqual({ stalled: 'aborted', next: 'granted' })
 })
 
 test('a response that the server is still building is not stalled', () => {
   const budget = new MemoryBudget({ totalBytesMax: 10 * megabyte })
-  const building = new Response(budget.account(), 20)
-  const next = new Response(budget.account(), 20)
+  const building = new Response(budget.account(), 20 * megabyte)
+  const next = new Response(budget.account(), 20 * megabyte)
 
   building.waitsForClient = false
+  advanceSeconds(600)
 
-  expect(statesAfter(600, building, next)).toBe('granted waiting')
+  expect(statesOf({ building, next })).toEqual({ building: 'granted', next: 'waiting' })
 })
 
 test('responses far larger than their reservations cannot exceed the budget without bound', () => {
   const account = new MemoryBudget({ totalBytesMax: 10 * megabyte }).account()
-  const responses = [new Response(account, 0.01), new Response(account, 0.01), new Response(account, 0.01)]
+  const reservedBytes = 10_000
+  const responses = Array.from({ length: 3 }, () => new Response(account, reservedBytes))
 
   // Each turns out to need 15 MB. That is tolerated until twice the total budget is in use.
   const areKept = responses.map(({ claim }) => claim.holdResponse(15 * megabyte))
+  advanceSeconds(0)
 
   expect(areKept).toEqual([true, true, false])
-  expect(statesAfter(0, ...responses)).toBe('granted granted aborted')
+  expect(responses.map(({ state }) => state)).toEqual(['granted', 'granted', 'aborted'])
 })

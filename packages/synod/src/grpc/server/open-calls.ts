@@ -83,7 +83,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     // Count it as a call that started and ended at once.
     shared.counts.streamsOpened++
     counts.started++
-    counts.ended(Code.resourceExhausted, 0)
+    counts.ended(Code.resourceExhausted, /* seconds */ 0)
     connection.countLimitHit('open_calls')
 
     this.headerWriter.status(streamId, 200, Code.resourceExhausted, refusal.message, refusal.trailers)
@@ -205,7 +205,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     call.streamedPage = undefined
     call.lastFlags = Flag.endStream
     if (call.queued === undefined) {
-      this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, 0)
+      this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, /* length */ 0)
       this.responseWritten(call)
     }
     this.connection.scheduleFlush()

@@ -5,8 +5,7 @@ import { Overload } from './overload.ts'
 // An overload begins when many calls end unserved while the server is busy reading from its clients. It then allows
 // only as many open calls as it can serve in half of a new call's timeout.
 //
-// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds. It
-// is also what makes the server judge its load, so some tests call it only for that.
+// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds.
 
 const endOfFirstSecond = 1000
 const shortlyAfter = 1100
@@ -32,14 +31,18 @@ function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSec
 } {
   const reading = { total: 0, isBehind: false }
   const overload = new Overload(reading)
-  // This begins the period that is measured.
-  overload.refuses(undefined, 0)
+  judgeLoad(overload, 0)
 
   for (let i = 0; i < openCalls + servedCalls + cancelled; i++) overload.opened()
   serve(overload, servedCalls, { hasDeadline })
   for (let i = 0; i < cancelled; i++) overload.ended(Code.cancelled, hasDeadline, cancelledAfterMs)
   reading.total = readingMs
   return { overload, reading }
+}
+
+/** Ends a measured period, and begins the next. `Overload` has no timer, so it does that only when a call arrives. */
+function judgeLoad(overload: Overload, now: number, timeoutOfCall?: number): void {
+  overload.refuses(timeoutOfCall, now)
 }
 
 function serve(overload: Overload, count: number, { hasDeadline = true } = {}): void {
@@ -71,7 +74,7 @@ test('in an overload, a call is refused until the open ones take less than half 
 
 test('a call without a deadline is given the time after which clients cancel such calls', () => {
   const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000, hasDeadline: false })
-  overload.refuses(undefined, endOfFirstSecond)
+  judgeLoad(overload, endOfFirstSecond)
 
   serve(overload, openCalls - 600, { hasDeadline: false })
 
@@ -82,7 +85,7 @@ test('a call without a deadline is given the time after which clients cancel suc
 
 test('in an overload, calls that have piled up in the sockets are refused', () => {
   const { overload, reading } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
-  overload.refuses(2000, endOfFirstSecond)
+  judgeLoad(overload, endOfFirstSecond, 2000)
   serve(overload, openCalls - 1)
   expect(overload.refuses(2000, shortlyAfter)).toBe(false)
 

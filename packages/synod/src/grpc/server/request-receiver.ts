@@ -1,4 +1,4 @@
-import { messagePrefixLength } from '../http2/flow.ts'
+import { messagePrefixLength } from '../http2/stream.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import { faultOfUnary, viewOf } from '../messages.ts'
 import { Code } from '../status.ts'
@@ -11,6 +11,11 @@ import type { ServerContext } from './server-context.ts'
 import { StreamCall } from './stream-call.ts'
 
 const noBytes = Buffer.alloc(0)
+
+/** Whether a complete request has another length than its `content-length` header announced. */
+function contradictsContentLength({ head, dataLength }: Call): boolean {
+  return head.contentLength !== undefined && head.contentLength !== dataLength
+}
 
 /**
  * Assembles the requests of one connection from their frames, checks them, and passes them to their handlers.
@@ -117,12 +122,16 @@ export class RequestReceiver {
 
   private receiveUnaryData(call: Call, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     // A request that arrives in a single frame is handled in place, without a copy.
-    if (endStream && call.body === undefined && to - from >= messagePrefixLength) {
+    const isOnlyFrame = endStream && call.body === undefined
+    if (isOnlyFrame && to - from >= messagePrefixLength) {
       this.acceptMessage(call, bytes, from, to)
       return
     }
 
-    if (to > from && !this.bufferUnaryData(call, bytes, from, to)) return
+    if (to > from) {
+      const isAccepted = this.bufferUnaryData(call, bytes, from, to)
+      if (!isAccepted) return
+    }
     if (endStream) this.finishRequest(call)
   }
 
@@ -168,8 +177,8 @@ export class RequestReceiver {
   /** Called when the client has sent its whole request. */
   private finishRequest(call: Call): void {
     const { body } = call
-    const { contentLength, refusal } = call.head
-    if (contentLength !== undefined && contentLength !== call.dataLength) {
+    const { refusal } = call.head
+    if (contradictsContentLength(call)) {
       this.connection.failStream(call, ErrorCode.protocolError)
     } else if (refusal !== undefined) {
       this.calls.sendHttpError(call, refusal)
@@ -188,8 +197,7 @@ export class RequestReceiver {
   /** Checks that a complete body is exactly one message, and runs it. The body is at least as long as a prefix. */
   private acceptMessage(call: Call, bytes: Buffer, from: number, to: number): void {
     // A request in a single frame has not passed through `finishRequest`, so this check is needed here too.
-    const { contentLength } = call.head
-    if (contentLength !== undefined && contentLength !== call.dataLength) {
+    if (contradictsContentLength(call)) {
       this.connection.failStream(call, ErrorCode.protocolError)
       return
     }

@@ -1,15 +1,14 @@
 import type { MethodCounts } from '../counters.ts'
-import type { Field, HeaderList } from '../http2/hpack.ts'
+import type { HeaderList } from '../http2/hpack-decoder.ts'
+import type { Field } from '../http2/hpack-tables.ts'
 import type { Destination, Route } from './routes.ts'
 import { Code, decodeTimeout } from '../status.ts'
+import { readKnownFields, type KnownFields } from './request-fields.ts'
 
-/*
- * Turns the header list of a new HTTP/2 stream into a `RequestHead`: it validates the fields, finds the route, and
- * decides whether the request must be refused. `ServerConnection` calls `HeadReader` once for each distinct list.
- *
- * A request is either a gRPC call or a plain HTTP request, which is called a "page". HPACK is HTTP/2's header
- * compression. It keeps a table of recent fields, and yields the same `Field` object whenever one of them is repeated.
- */
+// Turns the header list of a new HTTP/2 stream into a `RequestHead`: it finds the route, and decides whether the
+// request must be refused. A request is either a gRPC call or a plain HTTP request, which is called a "page".
+//
+// `ServerConnection` calls `HeadReader` once for each distinct list.
 
 /** Why a request is refused. */
 export interface Refusal {
@@ -55,23 +54,9 @@ const bytesPerCall = 4096
 const fieldOverhead = 32
 /** A `grpc-timeout` of up to this length takes no memory worth counting. Every valid one is shorter than this. */
 const shortTimeoutLengthMax = 10
-/** The names of pseudo-headers, such as `:path`, start with a colon. */
-const colon = 0x3a
 
 const malformed: Head = { kind: 'malformed' }
 const trailers: Head = { kind: 'trailers' }
-
-/** The values of the header fields that the server interprets. */
-interface KnownFields {
-  method: string | undefined
-  scheme: string | undefined
-  path: string | undefined
-  authority: string | undefined
-  contentType: string | undefined
-  encoding: string
-  timeout: string | undefined
-  contentLength: string | undefined
-}
 
 /** Finds the destination for a path, for both gRPC calls and other requests. */
 type FindDestination = (path: string, isCall: boolean) => Destination
@@ -122,7 +107,7 @@ function withTimeout(head: RequestHead, fields: readonly Field[], timeoutMs: num
 
 /**
  * Returns the value of `grpc-timeout` if all other fields are the same objects as `earlierFields`, and otherwise
- * undefined.
+ * undefined. HTTP/2's header compression yields the same `Field` object whenever a recent field is repeated.
  */
 function timeoutIfOtherwiseEqual(fields: readonly Field[], earlierFields: readonly Field[]): string | undefined {
   if (fields.length !== earlierFields.length) return undefined
@@ -134,35 +119,6 @@ function timeoutIfOtherwiseEqual(fields: readonly Field[], earlierFields: readon
     else if (field !== earlierFields[i]) return undefined
   }
   return timeout
-}
-
-/** Collects the fields that the server interprets. A list without any pseudo-header is trailers, and not a request. */
-function readKnownFields(fields: readonly Field[]): KnownFields | 'trailers' | 'malformed' {
-  const known: KnownFields = {
-    method: undefined,
-    scheme: undefined,
-    path: undefined,
-    authority: undefined,
-    contentType: undefined,
-    encoding: 'identity',
-    timeout: undefined,
-    contentLength: undefined,
-  }
-
-  let pseudoHeaders = 0
-  for (let i = 0; i < fields.length; i++) {
-    const field = fields[i]
-    if (field === undefined) break
-
-    if (field.name.charCodeAt(0) === colon) {
-      const followsRegularField = i !== pseudoHeaders
-      if (followsRegularField || !recordPseudoHeader(known, field)) return 'malformed'
-      pseudoHeaders++
-    } else if (!recordRegularField(known, field)) {
-      return 'malformed'
-    }
-  }
-  return pseudoHeaders === 0 ? 'trailers' : known
 }
 
 function readHead(list: HeaderList<unknown>, listBytesMax: number, findDestination: FindDestination): Head {
@@ -182,6 +138,7 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, findDestinati
   const isCall = known.method === 'POST' && /^application\/grpc($|[+;])/i.test(known.contentType ?? '')
   const destination = findDestination(path, isCall)
   const { isPage, counts, unknown: unknownPathReason } = destination
+  // `grpc-timeout` applies only to gRPC calls.
   const timeoutMs = known.timeout === undefined || isPage ? undefined : decodeTimeout(known.timeout)
 
   let refusal: Refusal | undefined
@@ -249,47 +206,4 @@ function findRefusal(
     return { httpStatus: 400, code: Code.internal, message: `malformed grpc-timeout: ${JSON.stringify(known.timeout)}` }
   }
   return undefined
-}
-
-/** Records a pseudo-header. Returns false if it is repeated, or is not one that a request may have (RFC 9113 §8.3). */
-function recordPseudoHeader(known: KnownFields, { name, value }: Field): boolean {
-  const key = name.slice(1)
-  if (key !== 'method' && key !== 'scheme' && key !== 'path' && key !== 'authority') return false
-  if (known[key] !== undefined) return false
-  known[key] = value
-  return true
-}
-
-/** Records a regular field if the server interprets it. Returns false if HTTP/2 forbids the field (RFC 9113 §8.2). */
-function recordRegularField(known: KnownFields, { name, value }: Field): boolean {
-  switch (name) {
-    case 'content-type':
-      known.contentType = value
-      return true
-    case 'grpc-encoding':
-      known.encoding = value
-      return true
-    case 'grpc-timeout':
-      known.timeout = value
-      return true
-    case 'content-length':
-      known.contentLength = value
-      return /^\d+$/.test(value)
-    // The remaining cases concern an HTTP/1.1 connection. HTTP/2 forbids them, except for `te: trailers`.
-    case 'te':
-      return value === 'trailers'
-    case 'connection':
-    case 'keep-alive':
-    case 'proxy-connection':
-    case 'transfer-encoding':
-    case 'upgrade':
-      return false
-    default:
-      return isFieldName(name) && !/[\0\r\n]/.test(value)
-  }
-}
-
-/** A token as in RFC 9110 §5.6.2, but without uppercase letters, which HTTP/2 forbids (RFC 9113 §8.2.1). */
-function isFieldName(name: string): boolean {
-  return /^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name)
 }

@@ -130,7 +130,8 @@ export class SecureListener {
     // A client that just disconnects deserves no warning, because that is what a load balancer's health check does.
     const hasHungUp = code === 'ECONNRESET' && typeof certificateError !== 'string'
     const warningKey = isPlaintext ? 'plaintext' : `${fields.client} ${message}`
-    if (hasHungUp || !this.takeWarningSlot(warningKey)) {
+    const isWarning = !hasHungUp && this.takeWarningSlot(warningKey)
+    if (!isWarning) {
       this.log.debug(message, fields)
     } else if (isPlaintext) {
       this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)

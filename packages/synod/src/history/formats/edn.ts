@@ -1,6 +1,7 @@
 import { MalformedHistory } from '../history.ts'
 import type { Line } from './lines.ts'
-import { exactNumber, malformed } from './lines.ts'
+import { exactNumber } from './exact-number.ts'
+import { malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
 /** `nil` becomes null, and a keyword such as `:invoke` becomes `{ keyword: 'invoke' }`. */

@@ -1,5 +1,6 @@
 import { isInstance } from '../../core/index.ts'
 import { MalformedHistory } from '../history.ts'
+import { exactNumber } from './exact-number.ts'
 import { excerpt, mismatch } from './shape.ts'
 import type { Shape } from './shape.ts'
 
@@ -47,9 +48,6 @@ const depthMax = 1000
 /** All numbers of up to this many digits are exact, unless an exponent makes them too large or too small. */
 const exactDigitsMax = 15
 
-/** The highest precision that `toPrecision` accepts. */
-const precisionMax = 100
-
 /**
  * Throws `MalformedHistory` if `JSON.parse` loses information: it silently rounds numbers, and keeps only the last of
  * two equal names. The text must be valid JSON.
@@ -82,39 +80,4 @@ function rejectLossyJson({ number: firstLine, text }: Line): void {
       enclosing.at(-1)?.add(quoted)
     }
   }
-}
-
-/**
- * Parses a number. Throws `MalformedHistory` if a 64-bit float cannot hold it exactly, because two different values in
- * the history could then become equal.
- */
-export function exactNumber(line: number, numeral: string): number {
-  const value = Number(numeral)
-  const { significant } = decimal(numeral)
-  // The number is exact if printing the float with as many significant digits gives the same number again. Zero has no
-  // significant digits, but `toPrecision` needs at least 1.
-  const isPrintable = Number.isFinite(value) && significant.length <= precisionMax
-  const written = isPrintable ? value.toPrecision(significant.length || 1) : ''
-  if (written !== '' && decimal(written).text === decimal(numeral).text) return value
-
-  const shown = numeral.slice(0, 120)
-  throw new MalformedHistory(
-    `line ${line}: the number ${shown} cannot be represented exactly in a 64-bit float: write values as strings, such as "${shown}", ` +
-      'and count times from a later origin, such as the first event',
-  )
-}
-
-/**
- * Takes a number in decimal notation apart. For `0.0120`, the `significant` digits are `120`, and `text` is `12e-3`.
- * That text is canonical: all spellings of a number have the same one.
- */
-function decimal(numeral: string): { readonly significant: string; readonly text: string } {
-  const [, sign = '', whole = '', fraction = '', exponent = '0'] =
-    /^(-?)(\d*)\.?(\d*)(?:[eE](.*))?$/.exec(numeral) ?? []
-  const significant = `${whole}${fraction}`.replace(/^0+/, '')
-  const digits = significant.replace(/0+$/, '')
-  // Each digit after the point lowers the power of ten by one, and each trailing zero that was removed raises it by
-  // one.
-  const power = Number(exponent) - fraction.length + significant.length - digits.length
-  return { significant, text: digits === '' ? '0' : `${sign}${digits}e${power}` }
 }

@@ -1,7 +1,8 @@
 import type { History } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
 import { readCases } from './cases.ts'
-import { readJepsenLog, readPorcupineKeyValue } from './foreign.ts'
+import { readJepsenLog } from './jepsen.ts'
+import { readPorcupineKeyValue } from './porcupine.ts'
 import { isHeader, readJsonLines } from './json-lines.ts'
 import { linesOf, malformed, parseJson } from './lines.ts'
 

@@ -1,0 +1,123 @@
+import type { Call } from './call.ts'
+import { LimitReached, type Meter } from './limits.ts'
+import type { Model } from './model.ts'
+import { arrange } from './problem.ts'
+import { Search } from './search.ts'
+import type { Start } from './window-starts.ts'
+
+// Reduces a non-linearizable set of calls by trial: leave out some calls, and search again. If there is still no
+// linearization, those calls do not matter. The _blocked_ call, at whose response the history fails, is always kept. A
+// _start_ is a state from which to search, with the calls that can follow it.
+
+/**
+ * One trial may take this many steps, plus three times as many as the search with all calls took. If it needs more, the
+ * calls that it tried to leave out are kept.
+ */
+const trialSteps = 20_000
+
+/** The preprocessing that each trial applies to its calls before it searches. */
+export type Prepare<Operation, Result> = (
+  calls: readonly Call<Operation, Result>[],
+) => readonly Call<Operation, Result>[]
+
+/** Makes a call optional. If it takes effect, it must still do so within its interval, and with the same result. */
+function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Operation, Result> {
+  return { ...call, outcome: 'unknown' }
+}
+
+/** Completed calls that cannot be linearized from any of the `starts`. */
+export interface Shrunk<Operation, Result, State> {
+  readonly starts: readonly Start<Operation, Result, State>[]
+  readonly kept: readonly Call<Operation, Result>[]
+}
+
+/**
+ * Removes calls for as long as the rest stays non-linearizable from every start. A pure call, which changes no state,
+ * is simply dropped. Any other call might be what explains a later result, so it is made optional instead.
+ *
+ * Returns undefined if the calls are linearizable from some start even before any is removed, or if a limit was reached
+ * before that was known.
+ */
+export function shrink<Operation, Result, State>(
+  starts: readonly Start<Operation, Result, State>[],
+  blocked: Call<Operation, Result>,
+  model: Model<Operation, Result, State>,
+  meter: Meter,
+  prepare: Prepare<Operation, Result>,
+): Shrunk<Operation, Result, State> | undefined {
+  // The starts differ only in their calls of unknown outcome, so the first one has all completed calls.
+  let kept = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
+  // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
+  const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
+
+  // Whether the remaining calls have no linearization from any start. A search that runs out of steps refutes nothing.
+  const isRefuted = (steps: number): boolean =>
+    starts.every(({ state, calls }) => {
+      const trialCalls = calls.flatMap((call) => {
+        const replacement = removed.has(call) ? removed.get(call) : call
+        return replacement === undefined ? [] : [replacement]
+      })
+      const bytesBefore = meter.bytes
+      const problem = arrange(prepare(trialCalls), model)
+      const found = new Search(problem, model, meter, state).run(steps)
+      meter.release(meter.bytes - bytesBefore)
+      return found === 'not-linearizable'
+    })
+
+  const stepsBefore = meter.steps
+  const isRefutedWithAllCalls = unlessLimitReached(() => isRefuted(Infinity))
+  if (isRefutedWithAllCalls !== true) return undefined
+  const trialLimit = trialSteps + 3 * (meter.steps - stepsBefore)
+
+  const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
+    for (const call of calls) removed.set(call, isPure(call, model) ? undefined : asOptional(call))
+    const isStillRefuted = isRefuted(trialLimit)
+    if (isStillRefuted) kept = kept.filter((call) => !calls.includes(call))
+    else for (const call of calls) removed.delete(call)
+    return isStillRefuted
+  }
+
+  // After every trial, `kept` is a valid result. Reaching a limit only leaves it longer.
+  const candidates = kept.filter((call) => !isSameCall(call, blocked))
+  unlessLimitReached(() => minimize(candidates, tryWithout))
+  return { starts, kept }
+}
+
+/** Returns the result of `work`, or undefined if it has reached a limit on steps, time or memory. */
+function unlessLimitReached<T>(work: () => T): T | undefined {
+  try {
+    return work()
+  } catch (error) {
+    if (!(error instanceof LimitReached)) throw error
+    return undefined
+  }
+}
+
+/** Whether the call is known to change no state, as a read is. */
+function isPure<Operation, Result, State>(
+  call: Call<Operation, Result>,
+  model: Model<Operation, Result, State>,
+): boolean {
+  return call.result !== undefined && model.isPure?.(call.operation, call.result) === true
+}
+
+/** Compares by value, because the model's `prepare` may copy calls. */
+function isSameCall(a: Call, b: Call): boolean {
+  if (a.client !== b.client || a.invoked !== b.invoked || a.returned !== b.returned) return false
+  return JSON.stringify([a.operation, a.result]) === JSON.stringify([b.operation, b.result])
+}
+
+/**
+ * Removes as many candidates as it can. `tryWithout` tries to remove some, and returns whether it has. This tries whole
+ * halves first, since most of a long window is irrelevant.
+ */
+function minimize<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
+  if (candidates.length === 0) return
+
+  const areRemoved = tryWithout(candidates)
+  if (areRemoved || candidates.length === 1) return
+
+  const half = Math.ceil(candidates.length / 2)
+  minimize(candidates.slice(0, half), tryWithout)
+  minimize(candidates.slice(half), tryWithout)
+}
