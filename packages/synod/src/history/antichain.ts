@@ -2,7 +2,7 @@ import type { Configuration } from './configurations.ts'
 import { LimitReached } from './limits.ts'
 
 // Keeps the incremental checker's sets of _configurations_ (possible orders of the calls so far) small. One
-// configuration _subsumes_ another if it explains every future that the other explains, which makes the other redundant.
+// configuration _subsumes_ another if it explains every future that the other explains, so the other can be dropped.
 
 /** A set of configurations in which none subsumes another. Throws `LimitReached` after more than `limit` additions. */
 export class Antichain {

@@ -3,8 +3,8 @@ import { present } from '../core/index.ts'
 import { check, draw, Recorder, register } from './index.ts'
 import type { RegisterOperation, RegisterResult } from './index.ts'
 
-// `draw` turns a history and its verdict into the data for a timeline. The _blocked_ call is the first whose response no
-// order of the calls explains. A recorder's methods take the client, the time, and the operation or its result.
+// `draw` turns a history and its verdict into the data for a timeline. The _blocked_ call is the first whose response
+// no order of the calls explains. A recorder's methods take the client, the time, and the operation or its result.
 
 describe('a timeline', () => {
   // A write completes and another times out. A read then returns 9, which nobody wrote, and a third write is rejected.

@@ -8,8 +8,8 @@ import { Meter } from './limits.ts'
 import { arrange } from './problem.ts'
 import { Search } from './search.ts'
 
-// The explanation of a non-linearizable history has a _proof_: a minimal set of calls that have no valid order, whatever
-// became of the other calls. The _blocked_ call is the first whose response no order explains.
+// The explanation of a non-linearizable history has a _proof_: a minimal set of calls that have no valid order,
+// whatever became of the other calls. The _blocked_ call is the first whose response no order explains.
 //
 // A recorder's methods take the client, the time, and the operation or its result.
 

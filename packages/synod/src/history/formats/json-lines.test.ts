@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { header, invoke, ok, parseErrorOf } from '../../../test/fixtures/history/history-files.ts'
 import { parseHistories, parseHistory } from '../index.ts'
 
-// Tests Synod's own history format: a header line, and one line of JSON for each event. Most files are made by replacing
+// Tests Synod's own history format: a header line, and one line of JSON for each event. Most tests replace
 // a part of three valid lines: `header` (model `register`), `invoke` (client a writes 1 at time 1), and `ok` (its
 // response at time 2). `parseErrorOf` returns the error message for a file with the given lines.
 
