@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { crc32, Incompatible, Malformed, present, Writer } from '../core/index.ts'
-import { Budget, encodeOperation, newestLevel, putOf, ReplicatedStore, type Operation } from './index.ts'
+import { commandOf } from '../../test/fixtures/store/store-command.ts'
+import { Budget, newestLevel, putOf, ReplicatedStore, type Operation } from './index.ts'
 import { formatWithLevel, headBytesOf } from './snapshot/snapshot.ts'
 
 // A cluster level says which operations every member can apply. A new store is at level 0. It reaches level 1 by a
@@ -19,13 +20,7 @@ const offsets = { format: 8, level: 12, revision: 16 }
 
 /** Applies the operations as one log entry. */
 function apply(machine: ReplicatedStore, ...operations: Operation[]): void {
-  const command = new Writer()
-  for (const operation of operations) {
-    const out = new Writer()
-    encodeOperation(out, operation)
-    command.bytes(out.control.subarray(0, out.length))
-  }
-  machine.apply(machine.appliedIndex + 1, command.control.slice(0, command.length), undefined)
+  machine.apply(machine.appliedIndex + 1, commandOf(operations), undefined)
 }
 
 function snapshotOf(machine: ReplicatedStore): Uint8Array {
@@ -96,7 +91,8 @@ test('`raiseLevel` cannot reach a level that earlier releases support, because t
 test('in Byzantine mode, a raise that is not admitted has no effect, with or without a caller', () => {
   // A store with a `Budget` is in Byzantine mode. It applies a raise only if its hook `admitsRaise` agrees, and the
   // default hook never does.
-  const machine = new ReplicatedStore(crc32, undefined, new Budget())
+  const defaultKeysPerStep = undefined
+  const machine = new ReplicatedStore(crc32, defaultKeysPerStep, new Budget())
   const raise = { type: 'raiseLevel', level: unknownLevel } as const
 
   // The operation `caller` wraps another one with the user who sent it.
@@ -123,7 +119,8 @@ test('a header with a damaged level is malformed, not incompatible, so that peer
   header[damagedAt] = present(header[damagedAt], 'the header has a level') ^ 1
 
   expect(() => restore(header)).toThrow(Malformed)
+})
 
-  // Level 2 has a format of its own, so it is invalid in this one, even with a correct checksum.
+test('a header with a level field cannot have level 2, which has a format of its own', () => {
   expect(() => restore(headerAt(2))).toThrow('level 2 is not possible')
 })

@@ -1,36 +1,14 @@
 import { expect, test } from 'vitest'
-import { Rejected, Writer, type Failure } from '../core/index.ts'
-import {
-  encodeOperation,
-  ReplicatedStore,
-  type Operation,
-  type OperationResult,
-  type StoreContext,
-  putOf,
-} from './index.ts'
+import { command, put, restore } from '../../test/fixtures/store/replicated-commands.ts'
+import { Rejected, type Failure } from '../core/index.ts'
+import { ReplicatedStore, type Operation, type OperationResult, type StoreContext } from './index.ts'
 
-// Checks how `ReplicatedStore` applies commands. `machine.apply(index, command, contexts)` applies the log entry at
-// `index`. There is a context for each operation on the member that proposed the command, and undefined on the others.
-// An empty store is at revision 1, so the first write creates revision 2.
+// Checks how `ReplicatedStore` applies commands, which are batches of operations. `machine.apply(index, command,
+// contexts)` applies the log entry at `index`. The member that proposed it has a context for each operation, and the
+// others pass undefined. An empty store is at revision 1, so the first write creates revision 2.
 
 /** The gRPC status codes of the errors in these tests. */
 const codes = { notFound: 5, internal: 13 }
-
-const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
-const put = (key: string, value = 'v'): Operation => putOf(bytes(key), bytes(value))
-
-/** Builds a command, which is a batch of operations. Bytes are taken as an operation that is already encoded. */
-function command(...operations: (Operation | Uint8Array)[]): Uint8Array {
-  const out = new Writer()
-  for (const operation of operations) out.bytes(operation instanceof Uint8Array ? operation : encode(operation))
-  return out.control.slice(0, out.length)
-}
-
-function encode(operation: Operation): Uint8Array {
-  const out = new Writer()
-  encodeOperation(out, operation)
-  return out.control.subarray(0, out.length)
-}
 
 /** The context of one operation. It records what the state machine reports to it. */
 class Client implements StoreContext {
@@ -53,15 +31,6 @@ function hash(machine: ReplicatedStore): number {
   const hashing = machine.store.hashKv(0)
   if (!('finish' in hashing)) throw new Error(hashing.message)
   return hashing.finish()
-}
-
-/** Replaces the state of `machine` with a snapshot of `from`. */
-function restore(machine: ReplicatedStore, from: ReplicatedStore): void {
-  const source = from.snapshot()
-  const sink = machine.install()
-  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece)
-  source.close()
-  sink.finish()
 }
 
 test('each operation in a command reports its result to its own context', () => {
@@ -140,7 +109,7 @@ test('a malformed decided operation returns an error, and does not affect the st
   // Both puts were applied.
   expect(machine.store.revision).toBe(3)
 
-  // In a truncated command, every operation from the invalid length on gets an error.
+  // In a truncated command, the last put is cut off. Every context from there on gets an error, even a spare one.
   const complete = command(put('c'), put('d'))
   const others = [new Client(), new Client(), new Client()]
   machine.apply(2, complete.subarray(0, complete.length - 1), others)
@@ -150,61 +119,4 @@ test('a malformed decided operation returns an error, and does not affect the st
     [{ type: 'error' }],
   ])
   expect(machine.store.revision).toBe(4)
-})
-
-test('an observer is notified of a revision before the response, and of a restore', () => {
-  const machine = new ReplicatedStore()
-  const order: string[] = []
-  machine.observe({
-    changed: (revision, changes) => {
-      const keys = changes.map((kv) => String.fromCharCode(...kv.key))
-      order.push(`revision ${revision}: ${keys.join(' ')}`)
-    },
-    restored: (store) => order.push(`restored at ${store.revision}`),
-  })
-  const client: StoreContext = {
-    applied: (result) => order.push(`answered ${result.type}`),
-    readable: () => {},
-    failed: () => {},
-  }
-  const txn: Operation = {
-    type: 'txn',
-    compare: [],
-    success: [putOf(bytes('x'), bytes('v')), putOf(bytes('a'), bytes('v'))],
-    failure: [],
-  }
-
-  machine.apply(1, command(put('k'), txn), [client, client])
-  restore(machine, machine)
-  machine.apply(2, command(put('l')), undefined)
-
-  expect(order).toEqual([
-    'revision 2: k',
-    'answered put',
-    'revision 3: x a',
-    'answered txn',
-    'restored at 3',
-    'revision 4: l',
-  ])
-})
-
-test('several observers are notified of the same changes, even after a restore', () => {
-  const machine = new ReplicatedStore()
-  const notifications: string[] = []
-  const observer = (name: string) => ({
-    changed: (revision: number) => void notifications.push(`${name} ${revision}`),
-    restored: () => void notifications.push(`${name} restored`),
-  })
-
-  machine.observe(observer('watches'), observer('leases'))
-  machine.apply(1, command(put('a')), undefined)
-  expect(notifications.splice(0)).toEqual(['watches 2', 'leases 2'])
-
-  restore(machine, machine)
-  machine.apply(2, command(put('b')), undefined)
-  expect(notifications.splice(0)).toEqual(['watches restored', 'leases restored', 'watches 3', 'leases 3'])
-
-  machine.observe(undefined)
-  machine.apply(3, command(put('c')), undefined)
-  expect(notifications).toEqual([])
 })

@@ -307,6 +307,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   private replace(store: Store): void {
     assert(store.revision >= this.current.revision, 'a restore never takes the revision back')
 
+    // The observers and the operation counters belong to this member, and are not part of a snapshot.
     store.observer = this.current.observer
     store.tally = this.current.tally
     this.current = store
@@ -353,11 +354,13 @@ function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
     changed(revision, changes) {
       for (const observer of observers) observer.changed?.(revision, changes)
     },
+    // True only if none of the observers wants the changes.
     get ignoresChanges() {
       for (const observer of observers)
         if (observer.changed !== undefined && observer.ignoresChanges !== true) return false
       return true
     },
+    // For a large revision, `changes` builds the list on demand. An observer without this method gets the whole list.
     changedMuch(revision, changes) {
       for (const observer of observers) {
         if (observer.changedMuch !== undefined) observer.changedMuch(revision, changes)

@@ -100,8 +100,8 @@ export interface StoreObserver extends ChangeObserver {
  *
  * A _compaction_ makes the revisions before a given one unreadable. Their memory is then _reclaimed_, in small steps.
  *
- * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. A _long_ operation, which deletes or
- * compares many keys, continues in steps through `proceed`, so that it does not block the event loop. Such work is
+ * `ReplicatedStore` calls `beginFor` for each decided operation. Most finish at once. A _long_ operation, which deletes
+ * or compares many keys, continues in steps through `proceed`, so that it does not block the event loop. Such work is
  * written as a generator (`Steps`) that yields between steps.
  *
  * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
@@ -470,6 +470,7 @@ export class Store {
   }
 
   private changeAlarm(operation: AlarmOperation): OperationResult {
+    // `on` is true to raise the alarm, and false to clear it.
     const { on, alarm, member, quotaBytes } = operation
     const changed = { alarm, member, quotaBytes }
     const found = on ? this.alarms.raise(changed) : this.alarms.clear(changed)

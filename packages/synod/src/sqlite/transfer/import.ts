@@ -110,7 +110,9 @@ function checkRowids(db: DatabaseSync): void {
 
   for (const { name, type, hasRowid } of tablesOf(db)) {
     if (type === 'virtual' || !hasRowid) continue
-    if (firstValueOf(db, `SELECT 1 FROM ${identifier(name)} WHERE _rowid_ = ${largestRowid}`) !== undefined)
+
+    const match = firstValueOf(db, `SELECT 1 FROM ${identifier(name)} WHERE _rowid_ = ${largestRowid}`)
+    if (match !== undefined)
       throw new Error(`${name} has the largest 64-bit integer as a rowid, after which SQLite picks rowids at random`)
   }
 }

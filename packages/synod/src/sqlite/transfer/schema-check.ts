@@ -58,11 +58,11 @@ export function checkSchema(db: DatabaseSync, migrations: readonly string[]): vo
   const extra = [...found]
     .filter(([part, table]) => !expected.has(part) && !migrationToolTable.test(table))
     .map(([part]) => part)
-  if (missing.length + extra.length > 0)
-    throw new Error(
-      `its schema is not the one after migration ${migrations.length}. ${sentenceListing('It lacks', missing)}` +
-        `${sentenceListing('The migrations lack', extra)}Set \`applied\` to the number of migrations that it has had, or correct them`,
-    )
+  if (missing.length + extra.length > 0) {
+    const differences = sentenceListing('It lacks', missing) + sentenceListing('The migrations lack', extra)
+    const advice = 'Set `applied` to the number of migrations that it has had, or correct them'
+    throw new Error(`its schema is not the one after migration ${migrations.length}. ${differences}${advice}`)
+  }
 
   checkCanBeReplicated(db)
 }
@@ -70,6 +70,7 @@ export function checkSchema(db: DatabaseSync, migrations: readonly string[]): vo
 /** Returns a map from the description of each part of the schema to the table to which that part belongs. */
 function partsOf(db: DatabaseSync): Map<string, string> {
   const rows = db.prepare(selectParts).all()
+  // SQLite ignores the case of names and types, so the comparison does too.
   return new Map(rows.map(({ part, owner }) => [String(part).toLowerCase(), String(owner)]))
 }
 

@@ -146,8 +146,6 @@ export class Users {
     this.sessions.clear()
   }
 
-  // Users
-
   private changeUser(
     change: UsersChange & { readonly type: 'userRoleAdd' | 'userRoleRemove' | 'userPassword' | 'userDelete' },
   ): StoreError | undefined {
@@ -197,8 +195,6 @@ export class Users {
     this.users.set(user.name, { ...user, roles })
   }
 
-  // Roles
-
   private setRole(role: Role): undefined {
     this.revision++
     this.roles.set(role.name, role)
@@ -236,8 +232,6 @@ export class Users {
     const added = { type: change.permission, key: change.key.slice(), rangeEnd: change.rangeEnd.slice() }
     return this.setRole({ ...role, permissions: [...others, added].toSorted(byRange) })
   }
-
-  // Sessions
 
   /**
    * Creates or renews a session, which expires at the time `until`.

@@ -1,35 +1,10 @@
 import { expect, test } from 'vitest'
-import { errors, Store, type KeyValue, type OperationResult, type StoreObserver, putOf } from '../index.ts'
+import { grant, keysOf, put, restart, revoke } from '../../../test/fixtures/store/lease-operations.ts'
+import { errors, Store, type KeyValue, type OperationResult, type StoreObserver } from '../index.ts'
 import { present } from '../../core/index.ts'
-import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 
-// Checks the replicated state of leases by applying operations to a store. Lease IDs are bigints, and 0 means no lease.
-// An empty store is at revision 1.
-//
-// No clock is involved: when a lease's time is up, the leader proposes a `leaseExpire` operation. That operation may be
-// applied late, so it says which leader has proposed it (`term`), and which grant of the lease it means (`grantedAt`).
-// `grantedAt` is not a time, but the value of a counter that grows whenever a lease is granted or ends.
-
-const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
-
-function put(store: Store, key: string, lease: bigint): OperationResult {
-  return store.apply(putOf(bytes(key), bytes('v'), { lease }))
-}
-
-const grant = (store: Store, id: bigint): OperationResult => store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
-const revoke = (store: Store, id: bigint): OperationResult => store.apply({ type: 'leaseRevoke', id })
-
-/** The keys that exist. */
-function keysOf(store: Store): string[] {
-  return [...store.keys.values()].filter((key) => key.exists).map((key) => key.text)
-}
-
-/** Simulates a restart by restoring the store from its snapshot. */
-function restart(store: Store): Store {
-  const copy = restored(snapshotOf(store))
-  expect(copy).not.toBe(store)
-  return copy
-}
+// Checks granting, revoking and listing leases, by applying operations to a store. Lease IDs are bigints, and 0 means
+// no lease. An empty store is at revision 1.
 
 /** A step on a store with the leases A (ID 1) and B (ID 2). The puts attach the key k to a lease, or to none. */
 type Step = 'restart' | ((store: Store) => OperationResult)
@@ -40,57 +15,49 @@ const detach: Step = (store) => put(store, 'k', 0n)
 const revokeA: Step = (store) => revoke(store, 1n)
 const revokeB: Step = (store) => revoke(store, 2n)
 
-// Each row has the steps, the keys that are left, and the number of revisions that the steps create.
-test.each<[string, Step[], readonly string[], number]>([
-  ['attach, restart, revoke', [attachA, 'restart', revokeA], [], 2],
-  ['attach, revoke, restart', [attachA, revokeA, 'restart'], [], 2],
-  ['attach, detach, restart, revoke', [attachA, detach, 'restart', revokeA], ['k'], 2],
-  ['attach, move, restart, revoke the old one', [attachA, attachB, 'restart', revokeA], ['k'], 2],
-  ['attach, move, restart, revoke both', [attachA, attachB, 'restart', revokeA, revokeB], [], 3],
-  ['attach, restart, move, restart, revoke both', [attachA, 'restart', attachB, 'restart', revokeA, revokeB], [], 3],
-])('revoking deletes exactly the currently attached keys, in one revision per lease: %s', (_, steps, left, changes) => {
-  let store = new Store()
-  grant(store, 1n)
-  grant(store, 2n)
+test.each<{ title: string; steps: Step[]; keysLeft: readonly string[]; newRevisions: number }>([
+  { title: 'attach, restart, revoke', steps: [attachA, 'restart', revokeA], keysLeft: [], newRevisions: 2 },
+  { title: 'attach, revoke, restart', steps: [attachA, revokeA, 'restart'], keysLeft: [], newRevisions: 2 },
+  {
+    title: 'attach, detach, restart, revoke',
+    steps: [attachA, detach, 'restart', revokeA],
+    keysLeft: ['k'],
+    newRevisions: 2,
+  },
+  {
+    title: 'move, restart, revoke the old one',
+    steps: [attachA, attachB, 'restart', revokeA],
+    keysLeft: ['k'],
+    newRevisions: 2,
+  },
+  {
+    title: 'move, restart, revoke both',
+    steps: [attachA, attachB, 'restart', revokeA, revokeB],
+    keysLeft: [],
+    newRevisions: 3,
+  },
+  {
+    title: 'restart, move, restart, revoke both',
+    steps: [attachA, 'restart', attachB, 'restart', revokeA, revokeB],
+    keysLeft: [],
+    newRevisions: 3,
+  },
+])(
+  'revoking deletes exactly the currently attached keys, in one revision per lease: $title',
+  ({ steps, keysLeft, newRevisions }) => {
+    let store = new Store()
+    grant(store, 1n)
+    grant(store, 2n)
 
-  for (const step of steps) {
-    if (step === 'restart') store = restart(store)
-    else expect(step(store).type).not.toBe('error')
-  }
+    for (const step of steps) {
+      if (step === 'restart') store = restart(store)
+      else expect(step(store).type).not.toBe('error')
+    }
 
-  expect(keysOf(store)).toEqual(left)
-  expect(store.revision).toBe(1 + changes)
-})
-
-test('pitfall G5: an expiration from a deposed leader does not end a live lease', () => {
-  const store = new Store()
-  grant(store, 1n)
-  put(store, 'k', 1n)
-  const firstGrant = store.leases.get(1n)?.grantedAt ?? 0
-  const expire = (grantedAt: number, term: number): OperationResult =>
-    store.apply({ type: 'leaseExpire', id: 1n, grantedAt, term })
-
-  // The leader of term 4 has taken over, so an expiration from term 3 has no effect.
-  store.apply({ type: 'leaseLead', term: 4 })
-  expect(expire(firstGrant, 3)).toEqual({ type: 'leaseExpire', revision: 2, expired: false })
-
-  // An earlier leader cannot take the leases back.
-  store.apply({ type: 'leaseLead', term: 2 })
-  expect(expire(firstGrant, 3)).toMatchObject({ expired: false })
-  expect(keysOf(store)).toEqual(['k'])
-
-  // An expiration of the first grant does not affect a later lease with the same ID.
-  revoke(store, 1n)
-  grant(store, 1n)
-  put(store, 'again', 1n)
-  const secondGrant = store.leases.get(1n)?.grantedAt ?? 0
-  expect(expire(firstGrant, 4)).toMatchObject({ expired: false })
-  expect(keysOf(store)).toEqual(['again'])
-
-  expect(restart(store).leases.term).toBe(4)
-  expect(expire(secondGrant, 4)).toEqual({ type: 'leaseExpire', revision: 5, expired: true })
-  expect(keysOf(store)).toEqual([])
-})
+    expect(keysOf(store)).toEqual(keysLeft)
+    expect(store.revision).toBe(1 + newRevisions)
+  },
+)
 
 test('revoking a lease deletes all its keys in one revision, in key order', () => {
   const store = new Store()
@@ -130,32 +97,6 @@ test('a lease is granted once and revoked once, and its ID can then be reused', 
 
   expect(notifications.filter((notification) => notification.startsWith('granted'))).toHaveLength(4)
   expect(notifications.filter((notification) => notification.startsWith('ended'))).toHaveLength(2)
-})
-
-test('a regranted lease keeps its keys, and survives an expiration that was proposed earlier', () => {
-  const store = new Store()
-  grant(store, 7n)
-  grant(store, 8n)
-  put(store, 'k', 7n)
-  const expire = (target: Store, grantedAt: number): OperationResult =>
-    target.apply({ type: 'leaseExpire', id: 7n, grantedAt, term: 0 })
-  const reader = store.leases.read()
-
-  expect(store.apply({ type: 'leaseRegrant', id: 7n })).toMatchObject({ id: 7n, ttlSeconds: 60 })
-
-  // A reader that was opened earlier still sees the two original grants.
-  expect([reader.next()?.grantedAt, reader.next()?.grantedAt, reader.next()]).toEqual([1, 2, undefined])
-
-  for (const target of [restart(store), store]) {
-    const originalGrant = 1
-    expect(expire(target, originalGrant)).toMatchObject({ expired: false })
-    expect(keysOf(target)).toEqual(['k'])
-
-    const newGrant = target.leases.get(7n)?.grantedAt ?? 0
-    expect(expire(target, newGrant)).toMatchObject({ expired: true })
-    expect(keysOf(target)).toEqual([])
-    expect(target.apply({ type: 'leaseRegrant', id: 7n })).toBe(errors.leaseNotFound)
-  }
 })
 
 test('lease readers see a fixed set of leases while many are granted and revoked', () => {

@@ -150,6 +150,7 @@ export class Leases {
     return this.active.size
   }
 
+  /** The event number of the last lease in `inGrantOrder`, which may have ended, or 0 if there is none. */
   get lastGrantedAt(): number {
     return this.inGrantOrder.at(-1)?.grantedAt ?? 0
   }

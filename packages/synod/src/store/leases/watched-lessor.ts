@@ -126,6 +126,7 @@ export class WatchedLessor extends Lessor {
   protected override idleTime({ id }: Lease): number {
     // Soon after a start, the takeover may be applied before the startup probe, so the checkpoints may still be unread.
     this.readCheckpoints()
+    // A lease that is not watched yet counts as not idle.
     return Math.max(0, this.clock.now() - (this.watched.get(id)?.renewedBy ?? Infinity))
   }
 

@@ -83,6 +83,7 @@ function longestKey(op: RequestOp): number {
   return op?.type === 'put' ? op.key.length : 0
 }
 
+/** Limits the number of leases, and the TTL of the new one. */
 export function limitLeases({ leases }: StoreState, grant: LeaseGrantOperation, limits: BudgetLimits): Refusal {
   return leases.count < limits.leases ? checkLeaseGrant(grant.ttlSeconds) : errors.noSpace
 }
@@ -94,6 +95,7 @@ export function limitAlarms({ alarms }: StoreState, operation: AlarmOperation, l
 }
 
 export function limitUsers({ users }: StoreState, { change }: UsersOperation, limits: BudgetLimits): Refusal {
+  // A change that adds nothing, such as a deletion, must pass even at the limit.
   const added = bytesOfChange(change)
   return added === 0 || bytesOfUsers(users) + added <= limits.usersBytes ? undefined : errors.tooManyUsers
 }

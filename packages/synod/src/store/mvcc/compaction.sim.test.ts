@@ -1,42 +1,17 @@
-import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { alarmTypes, errors, rangeOf, Store, type Operation, type OperationResult, putOf } from '../index.ts'
-import { changeOverhead } from './revisions.ts'
-import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
+import {
+  bytes,
+  compact,
+  everything,
+  put,
+  reclaimAll,
+  storeWithHistory,
+} from '../../../test/fixtures/store/compacted-history.ts'
+import { errors, putOf, Store, type Operation } from '../index.ts'
 
 // A compaction makes old revisions unreadable at once, but `store.reclaim(pages)` frees their memory later, a few pages
-// of the log at a time. These tests check that reclaiming frees all that it should, and changes nothing readable.
-
-const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
-const compact = (store: Store, revision: number): OperationResult =>
-  store.apply({ type: 'compact', revision, physical: true })
-
-function put(store: Store, key: string, value = 'v'): OperationResult {
-  const operation: Operation = putOf(bytes(key), bytes(value))
-  return store.apply(operation)
-}
-
-function remove(store: Store, key: string): OperationResult {
-  return store.apply({ type: 'deleteRange', key: bytes(key), rangeEnd: bytes(''), prevKv: false })
-}
-
-function reclaimAll(store: Store, pagesPerStep = 1): void {
-  while (store.reclaim(pagesPerStep)) continue
-}
-
-const everything = rangeOf(bytes('\0'), { rangeEnd: bytes('\0') })
-
-/** A store with long-lived keys, short-lived keys, and thousands of changes to one hot key. */
-function storeWithHistory(): Store {
-  const store = new Store(crc32)
-  for (let i = 0; i < 10_000; i++) {
-    put(store, 'hot', `${i}`)
-    if (i % 700 === 0) put(store, `stays${i}`, 'x'.repeat(5 * i))
-    if (i % 3 === 0) put(store, `goes${i}`)
-    if (i % 3 === 1) remove(store, `goes${i - 1}`)
-  }
-  return store
-}
+// of the log at a time. It returns true while there is more to do. These tests check that it changes nothing readable.
+// `storeWithHistory` has many changes to the key `hot`, and many deleted keys.
 
 function hash(store: Store, revision: number): number | string {
   const hashing = store.hashKv(revision)
@@ -65,65 +40,6 @@ test('readable revisions do not change while a compaction is reclaimed step by s
   expect(store.range({ ...everything, revision: middle - 1 })).toBe(errors.compacted)
 })
 
-test('everything that a compaction makes obsolete is freed', () => {
-  const store = storeWithHistory()
-  compact(store, store.revision)
-
-  reclaimAll(store, 2)
-
-  // The store must equal one that only ever had the remaining keys.
-  const fresh = new Store()
-  for (let i = 0; i < 10_000; i += 700) put(fresh, `stays${i}`, 'x'.repeat(5 * i))
-  put(fresh, 'hot', '9999')
-  put(fresh, 'goes9999')
-  expect(store.sizeBytes).toBe(fresh.sizeBytes)
-  expect(store.heapBytes).toBe(fresh.heapBytes)
-  expect(store.keys.size).toBe(fresh.keys.size)
-
-  const values = (of: Store): unknown => {
-    const range = of.range(everything)
-    return range.type === 'error' ? range : range.kvs.map((kv) => [kv.key, kv.value])
-  }
-  expect(values(store)).toEqual(values(fresh))
-
-  let keysInTree = 0
-  store.tree.scan('', undefined, () => {
-    keysInTree++
-    return true
-  })
-  expect(keysInTree).toBe(fresh.keys.size)
-})
-
-test('compactions that arrive faster than they are reclaimed all complete', () => {
-  const store = storeWithHistory()
-  const size = store.sizeBytes
-
-  for (let revision = 1000; revision <= store.revision; revision += 37) {
-    expect(compact(store, revision).type).toBe('compact')
-    store.reclaim(1)
-    put(store, 'hot')
-  }
-  compact(store, store.revision - 1000)
-  store.reclaim(1)
-  compact(store, store.revision)
-  reclaimAll(store)
-
-  // Only the current pairs are left.
-  expect(store.sizeBytes).toBeLessThan(size)
-  const left = store.range({ ...everything, revision: store.revision })
-  expect(left).toMatchObject({ count: store.keys.size })
-  const fresh = new Store()
-  if (left.type === 'range')
-    for (const kv of left.kvs) put(fresh, String.fromCharCode(...kv.key), String.fromCharCode(...kv.value))
-  expect(store.sizeBytes).toBe(fresh.sizeBytes)
-
-  // A key that was deleted and reclaimed starts again at version 1.
-  put(store, 'hot')
-  put(store, 'goes0', 'again')
-  const range = store.range({ ...everything, key: bytes('goes0'), rangeEnd: bytes('') })
-  expect(range).toMatchObject({ count: 1, kvs: [{ version: 1, createRevision: store.revision }] })
-})
-
 test('the remaining changes in a page are found however often it shrinks', () => {
   const store = new Store()
   const total = 1500
@@ -140,7 +56,7 @@ test('the remaining changes in a page are found however often it shrinks', () =>
     const range = store.range(everything)
     if (range.type === 'error') throw new Error(range.message)
     for (const kv of range.kvs) {
-      const i = Number(String.fromCharCode(...kv.key.subarray(3)))
+      const i = Number(String.fromCharCode(...kv.key.subarray('key'.length)))
       const overwrittenIn = rounds.find((earlier) => earlier <= round && isOverwrittenIn(earlier, i))
       const wanted =
         overwrittenIn === undefined
@@ -163,7 +79,7 @@ test('the last page still accepts changes after most of it is reclaimed', () => 
   put(store, 'empty', '')
   put(store, 'after', 'v')
 
-  // In the order of their keys: after, empty and hot.
+  // In the order of their keys: after, empty and hot. The ten puts to hot created the revisions 2 to 11.
   const keys = store.range(everything)
   expect(keys).toMatchObject({ kvs: [{ modRevision: 13 }, { modRevision: 12 }, { modRevision: 11 }] })
 })
@@ -171,6 +87,7 @@ test('the last page still accepts changes after most of it is reclaimed', () => 
 test('changes of one transaction are compacted together', () => {
   const store = new Store()
   const putOp = (key: string): Operation & { type: 'put' } => putOf(bytes(key), bytes('1'))
+  // Revision 2 puts a and b. Revision 3 puts a again, and deletes b.
   store.apply({ type: 'txn', compare: [], success: [putOp('a'), putOp('b')], failure: [] })
   store.apply({
     type: 'txn',
@@ -181,6 +98,7 @@ test('changes of one transaction are compacted together', () => {
 
   compact(store, 3)
   reclaimAll(store)
+  // The store still has a record of b, although a read no longer finds it.
   expect([...store.keys.keys()]).toEqual(['a', 'b'])
   expect(store.range({ ...everything, revision: 3 })).toMatchObject({
     count: 1,
@@ -192,68 +110,4 @@ test('changes of one transaction are compacted together', () => {
   compact(store, 4)
   reclaimAll(store)
   expect([...store.keys.keys()]).toEqual(['a'])
-})
-
-test('the size in use does not depend on how much is reclaimed', () => {
-  const store = storeWithHistory()
-  remove(store, 'hot')
-  compact(store, store.revision)
-  const inUse = store.sizeInUseBytes
-
-  while (store.reclaim(1)) expect(store.sizeInUseBytes).toBe(inUse)
-
-  // Only the deletion remains beyond the size in use.
-  expect(store.sizeBytes - inUse).toBe(changeOverhead + 'hot'.length)
-  expect(restored(snapshotOf(store)).sizeInUseBytes).toBe(inUse)
-})
-
-test('an incremental snapshot that is saved during reclaiming does not make the size drift', () => {
-  const store = new Store()
-  // `keepFrom` marks a snapshot: deletions after it are kept for the next incremental one.
-  store.keepFrom(store.revision)
-  for (let i = 0; i < 1000; i++) {
-    put(store, 'comes and goes')
-    remove(store, 'comes and goes')
-  }
-  put(store, 'a')
-  compact(store, store.revision)
-
-  // Reclaiming is a pass over the pages, and the changes of 'comes and goes' span two of them. The pass keeps the
-  // deletions in the first page. Then the next snapshot is saved, after which no deletion needs to be kept. The pass
-  // must still keep those in the second page. Otherwise it would free the key's record along with its last change,
-  // while the deletions in the first page still refer to that record.
-  store.reclaim(1)
-  store.keepFrom(store.revision)
-  store.reclaim(1)
-
-  // If the record had been freed, this key would reuse it. The kept deletions would then be subtracted from the size
-  // with this key's length, which differs.
-  put(store, 'comes, and stays')
-  reclaimAll(store)
-
-  // A restored store computes its size afresh.
-  expect(store.sizeBytes).toBe(restored(snapshotOf(store)).sizeBytes)
-})
-
-// The deletions of the compacted revision itself normally stay until the next compaction, for watches that start there.
-// The NOSPACE alarm, which means that the store has exceeded its quota, gives them up.
-test.each(['before', 'after'])('NOSPACE %s a compaction frees the deletions of the compacted revision', (when) => {
-  const store = new Store()
-  const raiseNoSpace = (): OperationResult =>
-    store.apply({ type: 'alarm', on: true, alarm: alarmTypes.noSpace, member: 1n, quotaBytes: 1 })
-  // This operation enables the format in which those deletions stay.
-  store.apply({ type: 'upgrade' })
-  put(store, 'a')
-
-  if (when === 'before') raiseNoSpace()
-  remove(store, 'a')
-  compact(store, store.revision)
-  reclaimAll(store)
-  if (when === 'after') raiseNoSpace()
-  reclaimAll(store)
-
-  for (const member of [store, restored(snapshotOf(store))]) {
-    expect(member.sizeBytes).toBe(0)
-    expect(member.hasCompactedRevision).toBe(false)
-  }
 })

@@ -1,23 +1,18 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { ModeledTree, recordChange } from '../../../test/fixtures/store/modeled-tree.ts'
 import { keyBytes } from './key-text.ts'
 import { KeyTable } from './key-table.ts'
 import { KeyTree } from './key-tree.ts'
 
-// Compares the B+ tree of keys with a sorted array. A deleted key stays in the tree, and only stops being counted. A
-// removed key is gone. The tree learns from the table whether a key exists: `table.push(id, place, exists)` records a
-// put (true) or a deletion (false). The place is a position in the revision log, which does not matter here.
-
-interface Key {
-  readonly id: number
-  readonly text: string
-  exists: boolean
-}
+// Compares the B+ tree of keys with a sorted array. `ModeledTree` holds both, and each of its methods changes both. A
+// deleted key stays in the tree, and only stops being counted. A removed key is gone.
 
 const aText = fc.oneof(
   fc.integer({ min: 0, max: 999 }).map((number) => `key${number}`),
   fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)), maxLength: 3 }),
 )
+/** One end of an interval. Undefined means no bound. */
 const aBound = fc.option(aText, { nil: undefined })
 
 /**
@@ -34,48 +29,6 @@ const aStep = fc.oneof(
   { weight: 3, arbitrary: fc.record({ remove: aBound, to: aBound }) },
   { weight: 2, arbitrary: fc.record({ count: aText, to: aBound, most: fc.integer({ min: 1, max: 50 }) }) },
 )
-
-/** A tree, and a map with the same keys as its model. Each method changes both. */
-class ModeledTree {
-  readonly table = new KeyTable()
-  readonly tree = new KeyTree(this.table)
-  readonly keys = new Map<string, Key>()
-
-  put(text: string): void {
-    const known = this.keys.get(text)
-    if (known === undefined) {
-      const id = this.table.add(keyBytes(text))
-      this.table.push(id, 1, true)
-      this.keys.set(text, { id, text, exists: true })
-      this.tree.insert(id, text)
-    } else if (!known.exists) {
-      known.exists = true
-      this.table.push(known.id, 1, true)
-      this.tree.recount(text, 1)
-    }
-  }
-
-  delete(text: string): void {
-    const known = this.keys.get(text)
-    if (known?.exists !== true) return
-    known.exists = false
-    this.table.push(known.id, 1, false)
-    this.tree.recount(text, -1)
-  }
-
-  remove(text: string): void {
-    this.delete(text)
-    this.tree.remove(text)
-    this.table.remove(this.keys.get(text)?.id ?? 0)
-    this.keys.delete(text)
-  }
-
-  /** The model's keys in an interval, in order, including deleted ones. */
-  within(start: string, end: string | undefined): Key[] {
-    const sorted = [...this.keys.values()].toSorted((a, b) => (a.text < b.text ? -1 : 1))
-    return sorted.filter((key) => key.text >= start && (end === undefined || key.text < end))
-  }
-}
 
 /** Checks the count of an interval, and scans of at most `most` keys, against the model. */
 function expectOrdered(subject: ModeledTree, start: string, end: string | undefined, most: number): void {
@@ -142,10 +95,10 @@ test('the first existing key is found without scanning the deleted keys before i
   for (let i = 0; i < 20_000; i++) {
     const text = String(i).padStart(6, '0')
     const key = table.add(keyBytes(text))
-    table.push(key, 1, true)
+    recordChange(table, key, { exists: true })
     tree.insert(key, text)
     if (i === 19_000) continue
-    table.push(key, 1, false)
+    recordChange(table, key, { exists: false })
     tree.recount(text, -1)
   }
 

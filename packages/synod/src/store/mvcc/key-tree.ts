@@ -310,6 +310,7 @@ function splitPoint(length: number, grownAt: number): number {
   return grownAt === length - 1 ? length - 1 : length >>> 1
 }
 
+/** Splits a full branch, and returns its right half. `grownAt` is the index of the child that was just added. */
 function splitBranch(branch: Branch, grownAt: number): Subtree {
   const point = splitPoint(branch.children.length, grownAt)
   const children = branch.children.splice(point)

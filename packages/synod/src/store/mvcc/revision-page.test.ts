@@ -48,9 +48,11 @@ test('a page keeps revisions and places on both sides of 2³², also when it gro
   for (let i = 0; i < 40; i++) append(firstRevision + i, first + i - 1)
   for (let i = 0; i < 40; i++) expect(read(i)).toEqual(expected(i))
 
-  // Make the changes 1 to 34 obsolete, and reclaim them with bounds that keep none. Six changes remain.
-  for (let i = 1; i < 35; i++) page.supersede(first + i, largeRevision + 100)
-  page.reclaim({ compacted: largeRevision + 100, wholeAfter: largeRevision + 100, keptFrom: Infinity }, () => undefined)
+  // Make the changes 1 to 34 obsolete, and reclaim them. Six changes remain.
+  const compacted = largeRevision + 100
+  for (let i = 1; i < 35; i++) page.supersede(first + i, compacted)
+  const keepNothingObsolete = { compacted, wholeAfter: compacted, keptFrom: Infinity }
+  page.reclaim(keepNothingObsolete, () => undefined)
   page.shrink()
   expect(page.count).toBe(6)
   for (const i of [0, 35, 39]) expect(read(i)).toEqual(expected(i))

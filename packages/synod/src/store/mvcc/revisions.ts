@@ -272,6 +272,7 @@ export class RevisionLog {
     const release = this.hold(-1)
     let size = this.reclaimedSize
     for (const [i, page] of this.pages.entries()) {
+      // Nothing after the compacted revision is obsolete, so stop at the first page that begins there.
       if (page.count > 0 && page.modRevision(page.placeAt(0)) > compacted) break
       page.eachObsolete(compacted, (key, valueLength) => (size += this.sizeOf(key, valueLength)))
       if (i % pagesPerStep === pagesPerStep - 1) yield
@@ -300,6 +301,7 @@ export class RevisionLog {
     if (page !== this.lastPage) page.shrink()
   }
 
+  /** Drops the pages whose changes are all reclaimed. The last page stays, because it receives the next change. */
   dropEmptyPages(): void {
     const last = this.lastPage
     for (const page of this.pages) if (page.live === 0 && page !== last) this.byNumber.delete(pageNumberOf(page.first))

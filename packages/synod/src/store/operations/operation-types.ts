@@ -201,6 +201,7 @@ export interface HashReportOperation {
 /** Raises or clears an alarm. */
 export interface AlarmOperation extends Alarm {
   readonly type: 'alarm'
+  /** True to raise the alarm, and false to clear it. */
   readonly on: boolean
 }
 

@@ -166,6 +166,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: unmetered,
   },
+  // Kind 9 is a range, which is valid only inside a transaction, and so has no row.
   alarm: {
     code: [10],
     level: 0,
@@ -233,6 +234,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: { work: workOfUsers, limit: limitUsers, isOutsideQuota: true },
   },
+  // The code [14, 1] is `caller`, which only wraps another operation, and so has no row.
   session: {
     code: [14, 2],
     level: 1,
