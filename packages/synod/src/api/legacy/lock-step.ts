@@ -5,7 +5,7 @@
 // Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
 // path, and not to Synod's own use of the same code.
 
-export { /** @deprecated Internal, with no public replacement. */ signedValueCodec } from '../../protocols/lock-step/codec.ts'
+export { /** @deprecated Internal, with no public replacement. */ signedValueCodec } from '../../protocols/lock-step/signed-value-codec.ts'
 export { /** @deprecated Internal, with no public replacement. */ interactiveConsistency } from '../../protocols/lock-step/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ lockStepInvariants } from '../../protocols/lock-step/invariants.ts'
 export { /** @deprecated Internal, with no public replacement. */ type FinalProperty } from '../../protocols/lock-step/invariants.ts'

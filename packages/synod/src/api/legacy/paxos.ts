@@ -6,7 +6,7 @@
 // path, and not to Synod's own use of the same code. In `X as Y`, X is the present name and Y the released one.
 
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ paxosInvariants } from '../../protocols/paxos/invariants.ts'
-export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type PaxosNode } from '../../protocols/paxos/invariants.ts'
+export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type PaxosNode } from '../../protocols/paxos/paxos-node.ts'
 export { /** @deprecated Internal. `synod explore` checks the protocol. */ isIrrelevant } from '../../protocols/paxos/irrelevant-messages.ts'
 export { /** @deprecated Internal. `synod explore` checks the protocol. */ isIrrelevant as isDead } from '../../protocols/paxos/irrelevant-messages.ts'
 export { /** @deprecated Use `Extract<Message, { type: 'accept' }>`. */ type Accept } from '../../protocols/paxos/messages.ts'

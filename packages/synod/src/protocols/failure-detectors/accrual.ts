@@ -1,6 +1,5 @@
 import type { Clocked, Milliseconds, NodeId, SubprotocolEnvironment, TimerName } from '../../core/index.ts'
 import {
-  including,
   initialDetectorState,
   without,
   type DetectorClass,
@@ -41,7 +40,7 @@ export const initialAccrualState: AccrualState = { ...initialDetectorState, arri
  * The base class sends this process's own heartbeats, and keeps the list of suspects.
  */
 export class AccrualDetector extends HeartbeatListener<AccrualState> implements FailureDetector {
-  /** What this detector guarantees. ◊P, "eventually perfect", means that it ends up suspecting just the crashed. */
+  /** What this detector guarantees. An eventually perfect (◊P) detector ends up suspecting only crashed processes. */
   static readonly promises: DetectorClass = {
     name: '◊P',
     completeness: 'strong',
@@ -98,8 +97,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     const now = this.clock.now()
     this.discountPause(now)
 
-    for (const id of this.others)
-      if (this.phi(id) >= this.options.threshold) this.become({ suspected: including(this.state.suspected, id) })
+    for (const id of this.others) if (this.phi(id) >= this.options.threshold) this.suspect(id)
 
     this.scheduleCheck(now)
   }

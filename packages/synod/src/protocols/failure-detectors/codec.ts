@@ -20,7 +20,9 @@ export const detectorCodec: Codec<DetectorMessage, Life> = {
     if (type !== recordTags.life) throw new Malformed(`unknown failure detector record type ${type}`)
     return { type: 'life', incarnation: input.u53() }
   },
+  // A message that queued behind a bulk transfer could cause a false suspicion.
   urgency: () => 'urgent',
+  // No message refers to a snapshot.
   attachment: () => undefined,
 }
 

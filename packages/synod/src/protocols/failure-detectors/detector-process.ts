@@ -29,7 +29,10 @@ export class DetectorProcess implements Protocol<DetectorProcessState, DetectorM
     this.state.incarnation = incarnation
   }
 
-  /** Starts a new incarnation. Its number is made durable before it is sent, so it is never reused. */
+  /**
+   * Starts a new incarnation. The environment holds messages back until earlier records are durable, so the number is
+   * on disk before any peer sees it, and is never reused.
+   */
   start(): void {
     this.state.incarnation++
     this.env.persist({ type: 'life', incarnation: this.state.incarnation })

@@ -3,12 +3,15 @@ import { freshness, initialDetectorState } from './detector.ts'
 import { HeartbeatDetector, initialHeartbeatState, type HeartbeatState } from './heartbeat.ts'
 import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
-// Goal: pitfalls L1, L5 and L6: the detector of figure 10 increases its timeout after each false suspicion, does not
-// suspect others because of its own pause, and distinguishes incarnations. Method: one manually driven detector.
-// `heartbeat(sequence, incarnation)` builds a message.
+// Goal: the eventually perfect (◊P) heartbeat detector increases its timeout after each false suspicion, does not
+// suspect others because of its own pause, and recognizes restarts (pitfalls L1, L5 and L6 in verify/pitfalls.md).
+// Method: the test fires the detector's timers by name.
+//
+// `heartbeat(sequence, incarnation = 1)` is a message from a peer. The incarnation counts the peer's starts.
 
 const options = { intervalMin: 50, intervalMax: 100, timeout: 200, growth: 70, grace: 10 }
 
+/** The detector of process a, in its first incarnation. */
 function started(): { env: RecordingEnvironment; detector: HeartbeatDetector; state: HeartbeatState } {
   const env = new RecordingEnvironment('a')
   const state = { ...initialHeartbeatState }
@@ -17,7 +20,7 @@ function started(): { env: RecordingEnvironment; detector: HeartbeatDetector; st
   return { env, detector, state }
 }
 
-/** Lets the timeout for this process pass, and then its grace period. */
+/** Lets the timeout for this process pass (the timer `silence`), and then its grace period (the timer `doubt`). */
 function timeOut({ env, detector }: ReturnType<typeof started>, id: string): void {
   env.fire(detector, `silence ${id}`)
   env.fire(detector, `doubt ${id}`)

@@ -30,12 +30,20 @@ const soundOutput: Invariant<DetectorNode> = {
     for (const { suspected } of statesOf(node)) {
       if (suspected.includes(node.id)) return `${node.id} suspects itself`
 
-      // In a sorted list without duplicates, each ID is greater than the one before it.
-      if (suspected.some((id, i) => id <= (suspected[i - 1] ?? '')))
+      if (!isStrictlyAscending(suspected))
         return `${node.id} suspects ${suspected.join(', ')}: the list is unsorted or has duplicates`
     }
     return undefined
   },
+}
+
+function isStrictlyAscending(ids: readonly NodeId[]): boolean {
+  let previous = ''
+  for (const id of ids) {
+    if (id <= previous) return false
+    previous = id
+  }
+  return true
 }
 
 /** An incarnation number is durable before any message carries it, so it is never reused. */
@@ -128,7 +136,9 @@ function watchChanges(
 
     for (const [i, after] of states.entries()) {
       const before = previous.states[i]
-      const violation = before && check(node.id, before, after)
+      if (before === undefined) continue
+
+      const violation = check(node.id, before, after)
       if (violation !== undefined) return violation
     }
     return undefined

@@ -41,12 +41,18 @@ export function noArrivals(now: Milliseconds, options: ArrivalOptions): Arrivals
 /** The longest interval that is recorded, as a multiple of the usual one. */
 const outageFactor = 10
 
-/** Records a heartbeat. If `isGap`, the process was down in between, so the interval is ignored. */
-export function arrived(arrivals: Arrivals, now: Milliseconds, isGap: boolean, options: ArrivalOptions): Arrivals {
-  if (isGap) return { ...arrivals, last: now }
+/** Records a heartbeat. If the process has restarted since its last one, the interval is downtime and is ignored. */
+export function arrived(
+  arrivals: Arrivals,
+  now: Milliseconds,
+  hasRestarted: boolean,
+  options: ArrivalOptions,
+): Arrivals {
+  if (hasRestarted) return { ...arrivals, last: now }
 
   const interval = capped(Math.max(0, now - arrivals.last), arrivals.intervals, options)
-  return withStatistics(now, [...arrivals.intervals, interval].slice(-options.samples), options)
+  const recent = [...arrivals.intervals, interval].slice(-options.samples)
+  return withStatistics(now, recent, options)
 }
 
 /**
@@ -105,7 +111,8 @@ export function phi({ last, mean, deviation }: Arrivals, now: Milliseconds, dist
  * So this works with the tail's logarithm directly.
  */
 export function phiNormal(z: number): number {
-  const lnTail = lnErfc((z < 0 ? -z : z) * Math.SQRT1_2) - Math.LN2
+  const distanceFromMean = z < 0 ? -z : z
+  const lnTail = lnErfc(distanceFromMean * Math.SQRT1_2) - Math.LN2
   // `lnTail` is for the absolute value of z. The distribution is symmetric, so for a negative z take the complement.
   const lnProbability = z < 0 ? ln(1 - exp(lnTail)) : lnTail
   return -lnProbability / Math.LN10

@@ -85,6 +85,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
+    // `ask` is a poll, and `alive` is the reply to one.
     if (message.type === 'ask') this.env.send(from, { type: 'alive', ...this.nextStamp() })
     else this.onAlive(message, from)
   }
@@ -118,24 +119,29 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     if (stampAge === 'stale') return
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
 
-    // 'newer' means that the sender has not restarted since its last message. If we suspect it, we were too impatient.
-    if (stampAge === 'newer' && this.suspects(from)) this.increaseTimeout(from)
+    // A suspicion was wrong, and the timeout too short, unless the sender has restarted since its last message.
+    const isFromSuspect = this.suspects(from)
+    const hasRestarted = stampAge === 'another life'
+    if (isFromSuspect && !hasRestarted) this.increaseTimeout(from)
 
     // A reply matters only if it is from the target or from a suspect. All suspects come before the target on the ring,
     // so a suspect that replies becomes the new target.
-    const isFromSuspect = this.suspects(from)
     if (!isFromSuspect && from !== this.target) return
     this.update({ suspected: without(this.state.suspected, from) })
 
-    // The sender is our target now. The processes after it are monitored by others, so stop watching them.
-    for (const id of this.successors.slice(this.successors.indexOf(from) + 1)) {
+    // The sender is our target now, so restart its timeout.
+    this.stopMonitoringAfter(from)
+    this.env.clearTimer(`doubt ${from}`)
+    this.armTargetTimeout()
+  }
+
+  /** Drops the suspicions and timers for the processes after the target, because other processes monitor those. */
+  private stopMonitoringAfter(target: NodeId): void {
+    for (const id of this.successors.slice(this.successors.indexOf(target) + 1)) {
       this.update({ suspected: without(this.state.suspected, id) })
       this.env.clearTimer(`silence ${id}`)
       this.env.clearTimer(`doubt ${id}`)
     }
-
-    this.env.clearTimer(`doubt ${from}`)
-    this.armTargetTimeout()
   }
 
   private increaseTimeout(id: NodeId): void {

@@ -1,6 +1,5 @@
-import { Malformed, readList, writeList, type Codec, type Reader, type Writer } from '../../core/index.ts'
+import { Malformed, type Codec, type Reader, type Writer } from '../../core/index.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
-import type { SignatureOf, SignedValue } from './signed-value.ts'
 
 // `LockStep` runs an algorithm in rounds, to reach one agreement, which is called an instance. The message `begin`
 // makes its receiver join the instance, and `said` carries a message of the algorithm. A node writes the record
@@ -50,7 +49,9 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
     },
     record: writeRecord,
     readRecord,
+    // A message must arrive within its round, so it must not queue behind a bulk transfer.
     urgency: () => 'urgent',
+    // No message refers to a snapshot.
     attachment: () => undefined,
   }
 }
@@ -80,33 +81,5 @@ function parseList(json: string): readonly unknown[] {
     return Array.isArray(parsed) ? parsed : []
   } catch {
     throw new Malformed('a lock-step decision is not valid JSON')
-  }
-}
-
-/** A signer's name and its signature each begin with a length of four bytes. */
-const leastSignatureBytes = 8
-
-function readSignature(input: Reader): SignatureOf {
-  return { signer: input.text(), signature: input.bytes().slice() }
-}
-
-function writeSignature({ signer, signature }: SignatureOf, out: Writer): void {
-  out.text(signer)
-  out.bytes(signature)
-}
-
-/** Returns an `AlgorithmCodec` for algorithms whose messages are `SignedValue`s. */
-export function signedValueCodec(protocol: string): AlgorithmCodec<SignedValue> {
-  return {
-    protocol,
-    write({ value, signatures }, out) {
-      out.text(value)
-      writeList(signatures, writeSignature, out)
-    },
-    read(input) {
-      const value = input.text()
-      const signatures = readList(input, leastSignatureBytes, readSignature)
-      return { value, signatures }
-    },
   }
 }

@@ -3,7 +3,8 @@
  *
  * @module
  */
-export { lockStepCodec, signedValueCodec } from './codec.ts'
+export { lockStepCodec } from './codec.ts'
+export { signedValueCodec } from './signed-value-codec.ts'
 export { interactiveConsistency, lockStepInvariants } from './invariants.ts'
 export type { FinalProperty, Finished } from './invariants.ts'
 export { LockStep } from './lock-step.ts'

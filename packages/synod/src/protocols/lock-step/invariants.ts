@@ -2,6 +2,10 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import type { LockStepState } from './state.ts'
 import type { Value } from './synchronous.ts'
 
+// Invariants of algorithms that run in synchronous rounds. An invariant's `watch` returns its check, which is called
+// after each event with the node that handled it and with all nodes. It returns a description of the violation, or
+// undefined.
+
 /** The view of a node that invariants check. */
 export interface LockStepNode<State, Message> {
   readonly id: NodeId
@@ -76,28 +80,32 @@ export function lockStepInvariants<State, Message>(
     return finished
   }
 
-  return [
-    ...properties.map(({ name, broken }) => ({
-      name,
-      watch: () => (_: unknown, nodes: readonly LockStepNode<State, Message>[]) => broken(finishedAmong(nodes)),
-    })),
-    {
-      name: 'no message outlives its round',
-      watch: () => (node) => {
-        // `heard` buffers the received messages until their round ends.
-        const late = node.state.heard.find(({ round }) => round < node.state.round)
-        return late && `${node.id} is in round ${node.state.round}, but still holds a message from round ${late.round}`
-      },
+  const finalProperties = properties.map(({ name, broken }): Invariant<LockStepNode<State, Message>> => ({
+    name,
+    watch: () => (_, nodes) => broken(finishedAmong(nodes)),
+  }))
+
+  const noLateMessages: Invariant<LockStepNode<State, Message>> = {
+    name: 'no message outlives its round',
+    watch: () => (node) => {
+      // `heard` buffers the received messages until their round ends.
+      const late = node.state.heard.find(({ round }) => round < node.state.round)
+      if (late === undefined) return undefined
+      return `${node.id} is in round ${node.state.round}, but still holds a message from round ${late.round}`
     },
-    // A node must store that it has joined the run before it sends. Otherwise it could take part again after a crash.
-    {
-      name: 'durable before sent',
-      watch: () => (node, nodes) => {
-        const hasJoinedDurably = (sender: NodeId): boolean =>
-          nodes.some(({ id, durable }) => id === sender && durable.joined)
-        const early = node.state.heard.find(({ from }) => !hasJoinedDurably(from))
-        return early && `${node.id} has heard from ${early.from}, whose participation is not durable`
-      },
+  }
+
+  // A node must store that it has joined the run before it sends. Otherwise it could take part again after a crash.
+  const durableBeforeSent: Invariant<LockStepNode<State, Message>> = {
+    name: 'durable before sent',
+    watch: () => (node, nodes) => {
+      const hasJoinedDurably = (sender: NodeId): boolean =>
+        nodes.some(({ id, durable }) => id === sender && durable.joined)
+      const early = node.state.heard.find(({ from }) => !hasJoinedDurably(from))
+      if (early === undefined) return undefined
+      return `${node.id} has heard from ${early.from}, whose participation is not durable`
     },
-  ]
+  }
+
+  return [...finalProperties, noLateMessages, durableBeforeSent]
 }

@@ -133,8 +133,11 @@ export class LockStep<State, Message> implements Protocol<
 
   private reportDecision(): void {
     const { decision } = this.state
-    // The only decision has the index 1. The number of rounds takes the place of a term.
-    this.env.decide(1, this.algorithm.rounds, decision === undefined ? undefined : commandOf(decision))
+    // Hosts expect a log entry. The only decision is the first entry, and the number of rounds stands in for its term.
+    const index = 1
+    const term = this.algorithm.rounds
+    const command = decision === undefined ? undefined : commandOf(decision)
+    this.env.decide(index, term, command)
   }
 
   /** Joins the agreement, and starts round 1. `value` is this node's proposal, or undefined if it has made none. */

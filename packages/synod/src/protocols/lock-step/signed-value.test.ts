@@ -16,8 +16,9 @@ function signed(signers: readonly string[], where: Scope = scope, value = 'red')
   return result
 }
 
-function isValid(signedValue: SignedValue, where: Scope = scope): boolean {
-  return isSound(signatures.port('c'), nodes, where, signedValue)
+/** Whether the node c accepts the signatures for `scope`. */
+function isValid(signedValue: SignedValue): boolean {
+  return isSound(signatures.port('c'), nodes, scope, signedValue)
 }
 
 test('signatures are valid only for their value and scope', () => {
@@ -30,6 +31,7 @@ test('signatures are valid only for their value and scope', () => {
 })
 
 test('moving a character from one signed field to the next invalidates the signature', () => {
+  // 'tes' and 'tone' concatenate to the same text as 'test' and 'one'.
   const shifted = signed(['a'], { ...scope, protocol: 'tes', instance: 'tone' })
 
   expect(isValid(shifted)).toBe(false)

@@ -1,32 +1,36 @@
 import { expect, test } from 'vitest'
-import { roundLength } from './timing.ts'
+import { roundLength, type Timing } from './timing.ts'
 
 // Goal: pitfall J12: if the bounds hold, no message is late, and no shorter round would do. Method: an independent
 // calculation of the worst case, in which the sender starts last with the slowest clock, and the receiver starts first
 // with the fastest.
 
 /** How long after the end of this round a message arrives, in the worst case. */
-function lateness(length: number, round: number, delay: number, drift: number): number {
-  const senderStarts = delay
-  const sent = senderStarts + ((round - 1) * length) / (1 - drift)
-  const arrives = sent + delay
-  const receiverEndsRound = (round * length) / (1 + drift)
+function lateness({ delayMax, driftMax }: Timing, length: number, round: number): number {
+  // A node starts when the first message of another one reaches it.
+  const senderStarts = delayMax
+  const sent = senderStarts + ((round - 1) * length) / (1 - driftMax)
+  const arrives = sent + delayMax
+  const receiverEndsRound = (round * length) / (1 + driftMax)
   return arrives - receiverEndsRound
 }
 
 test.each([
-  [1, 200, 0],
-  [2, 200, 0.001],
-  [5, 50, 0.01],
-  [8, 1000, 0.05],
+  { rounds: 1, delayMax: 200, driftMax: 0 },
+  { rounds: 2, delayMax: 200, driftMax: 0.001 },
+  { rounds: 5, delayMax: 50, driftMax: 0.01 },
+  { rounds: 8, delayMax: 1000, driftMax: 0.05 },
 ])(
-  'the round is just long enough for %i rounds, delays up to %i ms and clock drift %f',
-  (rounds, delayMax, driftMax) => {
-    const length = roundLength({ delayMax, driftMax }, rounds)
+  'the round is just long enough for $rounds rounds, delays up to $delayMax ms and clock drift $driftMax',
+  ({ rounds, ...timing }) => {
+    const length = roundLength(timing, rounds)
 
+    const roundingError = 1e-6
     for (let round = 1; round <= rounds; round++)
-      expect(lateness(length, round, delayMax, driftMax)).toBeLessThanOrEqual(1e-6)
-    expect(lateness(0.999 * length, rounds, delayMax, driftMax)).toBeGreaterThan(0)
+      expect(lateness(timing, length, round)).toBeLessThanOrEqual(roundingError)
+
+    const slightlyShorter = 0.999 * length
+    expect(lateness(timing, slightlyShorter, rounds)).toBeGreaterThan(0)
   },
 )
 

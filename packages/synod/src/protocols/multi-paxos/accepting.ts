@@ -98,6 +98,7 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
   for (const { slot, value } of proposals) {
     const existing = acceptedAt(state, slot)
     const isSettled = slot <= state.decided || (existing !== undefined && isSame(existing.ballot, ballot))
+    // A settled slot can only be proposed again with the value that it has.
     if (isSettled && existing !== undefined && !isSameValue(existing.value, value))
       assert(false, `one value a slot and ballot: ${slot}`)
     if (!isSettled) accepted.push({ slot, ballot, value })

@@ -129,7 +129,8 @@ describe('the codec', () => {
         const out = new Writer()
         multiPaxosCodec.message(sent, out)
 
-        const short = new Reader(out.control.slice(0, cut % out.length), readerOf(out).payload)
+        const shorterLength = cut % out.length
+        const short = new Reader(out.control.slice(0, shorterLength), readerOf(out).payload)
         expect(() => multiPaxosCodec.readMessage(short)).toThrow(Malformed)
       }),
     )

@@ -11,16 +11,20 @@ import {
 } from '../../../test/fixtures/log-engine/link-faults.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
-// Goal: under each network fault, a cluster behaves as the README says. Method: each fault is a minute of virtual time
-// under load. The worst outcome of several seeds counts. The election timeout is one second.
+// Raft's README has a table of partial network faults, with the outcome of each, such as that the cluster `settles` on
+// a leader.
+//
+// Goal: Multi-Paxos has the same outcomes. Method: each fault lasts for a minute of virtual time under load. The worst
+// outcome of several seeds counts. The election timeout is one second.
+
 const readmeOfRaft = readFileSync(new URL('../raft/README.md', import.meta.url), 'utf8')
 
 describe("the outcome is the same as Raft's with Pre-Vote and CheckQuorum, within four election timeouts", () => {
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const { worst, seconds } = worstOf(fault)
 
-    // The first column of Raft's table is for both options.
-    expect(worst).toBe(promisedIn(readmeOfRaft, fault)[0])
+    const [withPreVoteAndCheckQuorum] = promisedIn(readmeOfRaft, fault)
+    expect(worst).toBe(withPreVoteAndCheckQuorum)
     expect(seconds).toBeLessThanOrEqual(4)
   })
 })

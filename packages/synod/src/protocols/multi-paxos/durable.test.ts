@@ -2,20 +2,27 @@ import { expect, test } from 'vitest'
 import { digestOf, loseRecords, restore } from './durable.ts'
 import { initialState } from './state.ts'
 
-// Goal: at startup, a `repaired` record ends a repair only if the slots that it calls decided are still readable.
-// Method: a member with an empty log loses records, and then reads a `repaired` record. The record's digest of the log
-// matches, so only its decided slot matters. 564 stands for any slot beyond the log.
+// A member that has lost journal records is under repair (`state.repair` is set) until its peers have restored them.
+// It then writes a `repaired` record, with a digest of its log and its last decided slot.
+//
+// Goal: at startup, such a record ends the repair only if its decided slots are still readable. Method: a member with
+// an empty log loses records, and then reads a `repaired` record whose digest matches.
+
+const slotBeyondLog = 564
 
 test.each([
-  { decided: 0, isRepaired: true },
-  { decided: 564, isRepaired: false },
-])('an earlier repair that ended at slot $decided counts only if the snapshot and log reach it', (repair) => {
-  const state = initialState()
-  loseRecords(state)
+  { decided: 0, endsRepair: true },
+  { decided: slotBeyondLog, endsRepair: false },
+])(
+  'an earlier repair that ended at slot $decided counts only if the snapshot and log reach it',
+  ({ decided, endsRepair }) => {
+    const state = initialState()
+    loseRecords(state)
 
-  restore(state, { type: 'repaired', promised: state.promised, decided: repair.decided, digest: digestOf(state) })
+    restore(state, { type: 'repaired', promised: state.promised, decided, digest: digestOf(state) })
 
-  expect(state.repair === undefined).toBe(repair.isRepaired)
-  // `claimed` is the slot up to which the member takes its log to be decided.
-  expect(state.claimed).toBe(0)
-})
+    expect(state.repair === undefined).toBe(endsRepair)
+    // In neither case does the member take any slot of its log to be decided.
+    expect(state.claimed).toBe(0)
+  },
+)

@@ -90,7 +90,10 @@ export function suspectLeader({ state, env, options }: MultiPaxosContext): void 
   env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
 }
 
-/** Whether this member is eligible, votes in a slot that may be open, and has not lost any of its promises. */
+/**
+ * Whether this member may start an election. The host may forbid that (`ineligible`, for example on a full disk), and
+ * so may a repair or a recovery. The member must also be an elector.
+ */
 export function mayCampaign(paxos: MultiPaxosContext): boolean {
   const { state, env, options } = paxos
   if (state.ineligible === true) return false
@@ -288,12 +291,14 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, promiser: 
     state.mustLearnThrough = Math.max(state.mustLearnThrough, message.decided)
   }
 
+  // `adopt` keeps the value with the highest ballot for each slot, which the leader will propose again.
   for (const { slot, ballot, value } of message.accepted) {
     assert(compare(ballot, state.promised) <= 0, 'a reported value was accepted in a lower ballot')
     adopt(paxos, slot, { ballot, value })
   }
 
   const { through } = message
+  // Nothing reads the `through` of a complete promise, so 0 will do there.
   state.promises[promiser] = { through: through ?? 0, complete: through === undefined }
   if (through !== undefined) requestNextPart(paxos, promiser, message.ballot, through + 1)
 

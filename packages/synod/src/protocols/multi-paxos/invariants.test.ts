@@ -29,10 +29,12 @@ function violationIn(nodes: readonly MultiPaxosNode[]): string | undefined {
   return undefined
 }
 
+const initialMembership: Value = { term: 0, membership: simpleMembership(['a', 'b', 'c']) }
+
 /** A member that has accepted the initial membership in slot 1, and `value` in slot 2. */
 function acceptorOf(value: Value): OneMember {
   const member = new OneMember()
-  member.accept('b', 1, { 1: { term: 0, membership: simpleMembership(['a', 'b', 'c']) }, 2: value })
+  member.accept('b', 1, { 1: initialMembership, 2: value })
   return member
 }
 
@@ -40,7 +42,7 @@ const withLearner: Membership = { ...simpleMembership(['a', 'b', 'c']), learners
 const change: Value = { term: 1, membership: withLearner }
 
 /** The nodes b and c, which have accepted `value` from b, and the next leader a, which has found it in phase 1. */
-function afterNewLeader(value: Value): MultiPaxosNode[] {
+function afterNewLeader(value: Value): { acceptors: MultiPaxosNode[]; leader: MultiPaxosNode } {
   const b = acceptorOf(value)
   const c = acceptorOf(value)
 
@@ -49,7 +51,7 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
   a.prepare('b', 1)
   a.campaign()
   a.promise('b', {
-    1: { round: 1, id: 'b', value: { term: 0, membership: simpleMembership(['a', 'b', 'c']) } },
+    1: { round: 1, id: 'b', value: initialMembership },
     2: { round: 1, id: 'b', value },
   })
   a.settle()
@@ -58,32 +60,32 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
   // until its `lease` timer has fired.
   b.timeout('lease')
   b.prepare('a', a.state.promised.round)
-  return [nodeOf('b', b), nodeOf('c', c), nodeOf('a', a)]
+  return { acceptors: [nodeOf('b', b), nodeOf('c', c)], leader: nodeOf('a', a) }
 }
 
 /** What the invariants report if b and c have accepted `change`, but the next leader proposes `value` in that slot. */
 function violationIfLeaderProposes(value: Value): string | undefined {
   // Combine two histories: b and c come from one, and the leader from the other.
-  const acceptors = afterNewLeader(change).slice(0, 2)
-  const leader = afterNewLeader(value).slice(2)
-  return violationIn([...acceptors, ...leader])
+  const { acceptors } = afterNewLeader(change)
+  const { leader } = afterNewLeader(value)
+  return violationIn([...acceptors, leader])
 }
 
 describe('a membership that is chosen', () => {
   test('is proposed again unchanged by the next leader', () => {
-    const nodes = afterNewLeader(change)
+    const { acceptors, leader } = afterNewLeader(change)
 
-    expect(violationIn(nodes)).toBe(undefined)
-    // The leader's value in slot 2.
-    expect(nodes[2]?.state.log[1]?.value).toEqual(change)
+    expect(violationIn([...acceptors, leader])).toBe(undefined)
+    const [, secondSlot] = leader.state.log
+    expect(secondSlot?.value).toEqual(change)
   })
 
   test.each([
-    ['another learner', { ...withLearner, learners: ['e'], contacts: {} }],
-    ['another contact', { ...withLearner, contacts: { d: '{"v":1,"name":"d"}' } }],
-    ['a voter instead', simpleMembership(['a', 'b', 'c', 'd'], withLearner.contacts)],
-    ['a learner that is joining', { ...withLearner, joining: ['d'] }],
-  ])('differs from one with %s', (_, membership) => {
+    { difference: 'another learner', membership: { ...withLearner, learners: ['e'], contacts: {} } },
+    { difference: 'another contact', membership: { ...withLearner, contacts: { d: '{"v":1,"name":"d"}' } } },
+    { difference: 'a voter instead', membership: simpleMembership(['a', 'b', 'c', 'd'], withLearner.contacts) },
+    { difference: 'a learner that is joining', membership: { ...withLearner, joining: ['d'] } },
+  ])('differs from one with $difference', ({ membership }) => {
     expect(violationIfLeaderProposes({ term: 1, membership })).toMatch(
       /^P2c: in slot 2 members a b c of term 1 was chosen/,
     )

@@ -254,6 +254,7 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   name: 'durable quorum',
   precondition: ({ state }) => state.role === 'leader' && state.decided > 0,
   watch: () => {
+    // The last slot that was checked, on any leader.
     let lastChecked = 0
     let lastDecidedAnywhere = 0
     const seen = new Set<NodeId>()
@@ -275,6 +276,7 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
         const otherHolders = nodes.filter(
           (node) => node.id !== id && countsAsHolder(node, slot, accepted, isFirstDecision),
         )
+        // The leader itself counts if its disk has a value in the slot.
         const leaderIfHolder = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
         const holders = [...leaderIfHolder, ...otherHolders].map((node) => node.id)
         if (!isQuorum(electorateAt(state, slot, alpha), holders))

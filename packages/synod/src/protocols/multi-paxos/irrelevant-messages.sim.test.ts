@@ -38,9 +38,10 @@ class CheckedMember extends MultiPaxos {
     if (!isIrrelevant(message, from, this.state)) return super.receive(message, from)
 
     const before = structuredClone(this.state)
-    const { times } = this.effects
+    const effectsBefore = this.effects.times
     super.receive(message, from)
-    assert(isDeepStrictEqual(this.state, before) && this.effects.times === times, `${message.type} does nothing`)
+    assert(isDeepStrictEqual(this.state, before), `${message.type} does not change the state`)
+    assert(this.effects.times === effectsBefore, `${message.type} does not use the environment`)
 
     this.found.add(message.type)
     // Each remembered message is checked again at every event, so keep only a few.
@@ -54,8 +55,10 @@ test('in random runs, an irrelevant message has no effect and stays irrelevant',
   const options = { electionTimeoutMin: 100, heartbeatInterval: 20, alpha: 4, maxMessageBytes: 300 }
   const parts = multiPaxosParts(options, (env, all) => new CheckedMember(env, all, found))
 
+  // Each call is one random run of a cluster. Every third run also changes the membership.
   for (let seed = 1; seed <= 150; seed++) randomWorld(parts, seed, { changes: seed % 3 === 0 })
 
+  // The checks prove something only if the runs have produced irrelevant messages.
   const types = ['promise', 'accepted', 'support', 'refused', 'handOver', 'chosen', 'installSnapshot']
   expect([...found]).toEqual(expect.arrayContaining(types))
 })
@@ -63,14 +66,16 @@ test('in random runs, an irrelevant message has no effect and stays irrelevant',
 // A leader that hands over to a successor sends `handOver`, and waits for a response. An irrelevant message from the
 // successor must not make the leader send it again.
 test('an acceptance of an earlier ballot does not hurry a hand-over', () => {
-  // a is elected.
+  // The test plays the peers of member a, which is first elected with b's promise.
   const member = new OneMember()
   const earlier = member.campaign()
   member.promise('b')
   member.accepted('b', [1])
 
   // c deposes a in round 2, and proposes a command in slot 2. Once c's lease has ended, a is elected again.
-  member.accept('c', 2, { 2: commandOf('x', 2) }, 1)
+  const roundOfC = 2
+  const lastDecidedSlot = 1
+  member.accept('c', roundOfC, { 2: commandOf('x', roundOfC) }, lastDecidedSlot)
   member.timeout('lease')
   member.campaign()
   member.promise('b')

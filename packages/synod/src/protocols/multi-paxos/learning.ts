@@ -122,6 +122,7 @@ export function learnFrom(paxos: MultiPaxosContext, peer: NodeId): void {
   if (state.learning) return
 
   state.learning = true
+  // Wait for half an election timeout, doubled for each retry, plus the round trip to the peer.
   const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(peer) ?? 0)
   env.setTimer('learn', delay, delay)
   env.send(peer, { type: 'learn', from: state.decided + 1 })

@@ -26,6 +26,7 @@ export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
 /** Sending this much takes a tenth of the default election timeout on the slowest supported link. */
 const largeBytes = 128 * 1024
 
+/** Whether the promise may be slow enough to send that the election needs the precautions of `sendPromise`. */
 export function isLarge({ accepted }: Promise): boolean {
   return accepted.reduce((sum, { value }) => sum + valueBytes(value), 0) > largeBytes
 }

@@ -89,7 +89,8 @@ export function trackMembers({ state, env }: MultiPaxosContext): void {
 }
 
 /**
- * The member was not sent the slots up to `lastProposed`. They count as accepted, so the leader does not await them.
+ * The progress of a member that the leader begins to track. The member was not sent the slots up to `lastProposed`, so
+ * `accepted` starts there, and the leader does not wait for its response to them.
  */
 function newProgress(lastProposed: Index): Progress {
   return {
@@ -103,6 +104,7 @@ function newProgress(lastProposed: Index): Progress {
   }
 }
 
+/** All other members that the leader sends to, including removed ones that do not know of their removal yet. */
 export function followers({ state, env }: MultiPaxosContext): NodeId[] {
   return Object.keys(state.progress).filter((id) => id !== env.self)
 }
@@ -129,7 +131,9 @@ function lastAdopted({ state }: MultiPaxosContext): Index {
 /** Whether this leader can propose a new value. */
 export function canPropose(paxos: MultiPaxosContext, value: Value): boolean {
   const { state, options } = paxos
+  // A leader takes no new values during a leadership transfer, or before it has proposed the no-op of its term.
   if (state.role !== 'leader' || state.transfer !== undefined || state.termStart === 0) return false
+  // The next slot must be free of adopted values, and ready for a proposal.
   if (state.nextSlot <= lastAdopted(paxos) || !mayPropose(paxos, state.nextSlot)) return false
   // If no command is open, one of any size is accepted.
   return state.uncommittedBytes === 0 || state.uncommittedBytes + valueBytes(value) <= options.maxUncommittedBytes

@@ -42,6 +42,7 @@ export function change(
   if (!isLastChangeDone(paxos)) return refused('pending', 'the previous membership change has not taken effect yet')
 
   const { membership } = state.activeMembership
+  // Validate the changes, and compute the new membership. A learner that lags may not be promoted.
   const plan = planChanges(membership, changes, (id) => describeLag(paxos, id))
   // Only a refusal has a `code`.
   if ('code' in plan) return plan

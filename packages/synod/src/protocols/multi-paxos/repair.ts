@@ -45,6 +45,7 @@ export function mayAccept({ state }: MultiPaxosContext): boolean {
 
 /** Whether the member has no peer to ask: it knows none, or it is the only member. */
 export function isUnrepairable({ state, env }: MultiPaxosContext): boolean {
+  // The last argument of `awaitedPeers` holds the reports so far. With none, it returns every peer to ask.
   return state.repair !== undefined && awaitedPeers(env.self, membersInRecords(state, state.repair), {}).length === 0
 }
 

@@ -23,15 +23,10 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constantFrom('accepted' as const, 'chosen' as const), ballot, value }),
 )
 
-/** The two parts that a `Reader` takes: the encoded fields, and the bytes of the commands. */
-function bytesOf(out: Writer): [Uint8Array, Uint8Array] {
-  const payload = new Uint8Array(out.payloadLength)
-  let at = 0
-  for (const part of out.payload) {
-    payload.set(part, at)
-    at += part.length
-  }
-  return [out.control.slice(0, out.length), payload]
+/** Reads what was written. A `Writer` keeps the encoded fields in `control`, and the commands' bytes in `payload`. */
+function readerOf(out: Writer): Reader {
+  const payload = new Uint8Array(out.payload.flatMap((bytes) => [...bytes]))
+  return new Reader(out.control.slice(0, out.length), payload, crc32)
 }
 
 test('messages and records survive a round trip', () => {
@@ -43,8 +38,8 @@ test('messages and records survive a round trip', () => {
       paxosCodec.message(sent, messageOut)
       paxosCodec.record(written, recordOut)
 
-      expect(paxosCodec.readMessage(new Reader(...bytesOf(messageOut), crc32))).toEqual(sent)
-      expect(paxosCodec.readRecord(new Reader(...bytesOf(recordOut), crc32))).toEqual(written)
+      expect(paxosCodec.readMessage(readerOf(messageOut))).toEqual(sent)
+      expect(paxosCodec.readRecord(readerOf(recordOut))).toEqual(written)
     }),
   )
 })
@@ -52,14 +47,9 @@ test('messages and records survive a round trip', () => {
 test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
-      const readers: ((input: Reader) => unknown)[] = [
-        (input) => paxosCodec.readMessage(input),
-        (input) => paxosCodec.readRecord(input),
-      ]
-
-      for (const read of readers) {
+      for (const method of ['readMessage', 'readRecord'] as const) {
         try {
-          read(new Reader(bytes))
+          paxosCodec[method](new Reader(bytes))
         } catch (error) {
           expect(error).toBeInstanceOf(Malformed)
         }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { value } from '../../../test/fixtures/paxos/paxos-script.ts'
-import { paxosInvariants, type PaxosNode } from './invariants.ts'
+import { paxosInvariants } from './invariants.ts'
+import type { PaxosNode } from './paxos-node.ts'
 import type { Ballot, Proposal } from './messages.ts'
 import { initialState, type PaxosState } from './state.ts'
 
@@ -34,48 +35,53 @@ const proposal = (round: number, text: string, id = 'a'): Proposal => ({
 })
 
 test('one value is chosen', () => {
-  const x = node('a', { chosen: proposal(1, 'x') })
+  const name = 'one value is chosen'
+  const aLearnsX = [node('a', { chosen: proposal(1, 'x') })]
+  const bLearnsX = [node('b', { chosen: proposal(2, 'x') })]
+  const bLearnsY = [node('b', { chosen: proposal(2, 'y') })]
 
-  expect(violationOf('one value is chosen', [x], [node('b', { chosen: proposal(2, 'y') })])).toContain(
-    'a learns x/1, and b',
-  )
-  expect(violationOf('one value is chosen', [x], [node('b', { chosen: proposal(2, 'x') })])).toBe(undefined)
+  expect(violationOf(name, aLearnsX, bLearnsY)).toContain('a learns x/1, and b')
+  expect(violationOf(name, aLearnsX, bLearnsX)).toBe(undefined)
 })
 
 // Lamport's P2c: if the acceptors that have promised had accepted values, the proposer must choose the latest of them.
 test('P2c', () => {
-  const accepted = [node('c', { accepted: proposal(1, 'x') })]
-  // b proposes a value in ballot 2, after a promise from `from` that reports nothing.
-  const attempt = (text: string, from: string): PaxosNode =>
-    node('b', { attempt: { ballot: ballot(2, 'b'), promises: { [from]: null }, value: value(text) } })
+  const cAcceptsX = [node('c', { accepted: proposal(1, 'x') })]
+  // b proposes a value in ballot 2, after one promise that reports nothing.
+  const bProposes = (text: string, { promisedBy }: { promisedBy: string }): PaxosNode[] => [
+    node('b', { attempt: { ballot: ballot(2, 'b'), promises: { [promisedBy]: null }, value: value(text) } }),
+  ]
 
-  expect(violationOf('P2c', accepted, [attempt('y', 'c')])).toContain('b proposes y/1 in 2.b, though x/1 was accepted')
+  expect(violationOf('P2c', cAcceptsX, bProposes('y', { promisedBy: 'c' }))).toContain(
+    'b proposes y/1 in 2.b, though x/1 was accepted',
+  )
   // Another value is allowed if the promise is from a, which has accepted nothing.
-  expect(violationOf('P2c', accepted, [attempt('y', 'a')])).toBe(undefined)
-  expect(violationOf('P2c', accepted, [attempt('x', 'c')])).toBe(undefined)
+  expect(violationOf('P2c', cAcceptsX, bProposes('y', { promisedBy: 'a' }))).toBe(undefined)
+  expect(violationOf('P2c', cAcceptsX, bProposes('x', { promisedBy: 'c' }))).toBe(undefined)
 })
 
 test('one value per ballot', () => {
-  const x = node('a', { accepted: proposal(1, 'x') })
+  const name = 'one value a ballot'
+  const xInBallot1 = [node('a', { accepted: proposal(1, 'x') })]
+  const yInBallot1 = [node('b', { accepted: proposal(1, 'y') })]
+  const yInBallot2 = [node('b', { accepted: proposal(2, 'y') })]
 
-  expect(violationOf('one value a ballot', [x], [node('b', { accepted: proposal(1, 'y') })])).toContain(
-    'ballot 1.a has two values',
-  )
-  expect(violationOf('one value a ballot', [x], [node('b', { accepted: proposal(2, 'y') })])).toBe(undefined)
+  expect(violationOf(name, xInBallot1, yInBallot1)).toContain('ballot 1.a has two values')
+  expect(violationOf(name, xInBallot1, yInBallot2)).toBe(undefined)
 })
 
 test('promises are kept', () => {
+  const name = 'promises are kept'
   const before = [node('a', { promised: ballot(2), accepted: proposal(2, 'x') })]
+  const forgetsPromise = [node('a', {})]
+  const forgetsValue = [node('a', { promised: ballot(3) })]
+  const acceptsWithoutPromise = [node('a', { accepted: proposal(1, 'x') })]
+  const acceptsLaterBallot = [node('a', { promised: ballot(3), accepted: proposal(3, 'x') })]
 
-  // A node may forget neither its promise nor what it has accepted, and must have promised the ballot that it accepts.
-  expect(violationOf('promises are kept', before, [node('a', {})])).toContain('promised 2.a')
-  expect(violationOf('promises are kept', before, [node('a', { promised: ballot(3) })])).toContain('accepted 2.a')
-  expect(violationOf('promises are kept', [node('a', { accepted: proposal(1, 'x') })])).toContain(
-    'has promised only 0.',
-  )
-
-  const later = node('a', { promised: ballot(3), accepted: proposal(3, 'x') })
-  expect(violationOf('promises are kept', before, [later])).toBe(undefined)
+  expect(violationOf(name, before, forgetsPromise)).toContain('promised 2.a')
+  expect(violationOf(name, before, forgetsValue)).toContain('accepted 2.a')
+  expect(violationOf(name, acceptsWithoutPromise)).toContain('has promised only 0.')
+  expect(violationOf(name, before, acceptsLaterBallot)).toBe(undefined)
 })
 
 test('ballots are never reused', () => {

@@ -1,8 +1,10 @@
 import type { Command, Invariant, NodeId } from '../../core/index.ts'
+import { ballotsAreNew, durableQuorum, promisesAreKept } from './durability-invariants.ts'
 import { isLower, isSame as isSameBallot, type Ballot, type Proposal } from './messages.ts'
-import type { PaxosState } from './state.ts'
+import { describeBallot, describeValue, type PaxosNode } from './paxos-node.ts'
 
-// The safety properties of single-decree Paxos, which the simulator and the model checker check.
+// The safety properties of single-decree Paxos, which the simulator and the model checker check. This file defines
+// those about values. The ones about what must survive a crash are in durability-invariants.ts.
 //
 // A proposer's `attempt` is its ballot in progress. It first collects `promises` from a quorum of acceptors, each of
 // which reports the last proposal that it has accepted. It then picks the attempt's `value`, and asks the acceptors to
@@ -10,16 +12,6 @@ import type { PaxosState } from './state.ts'
 //
 // An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
 // called after each event with the node that handled it, and returns a description of the violation or undefined.
-
-/** The view of a node that invariants check. */
-export interface PaxosNode {
-  readonly id: NodeId
-  readonly state: PaxosState
-  /** The state that would survive a power failure. */
-  readonly durable: PaxosState
-  /** The number of times that the node has started. Volatile state may be lost when this increases. */
-  readonly incarnation: number
-}
 
 /**
  * Property P2c of "Paxos Made Simple". If any acceptor in the proposer's quorum has accepted a proposal in a lower
@@ -64,106 +56,6 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
       }
       return undefined
     }
-  },
-}
-
-/** What `ballotsAreNew` remembers about a proposer. A ballot consists of a round and its proposer's ID. */
-interface RoundHistory {
-  /** The last round that the proposer has begun in this incarnation, or 0 if none. */
-  readonly begun: number
-  /** The highest round that the proposer has begun and written to its disk, in any incarnation. */
-  readonly lastDurable: number
-  readonly incarnation: number
-}
-
-/** Brings a proposer's history up to date after an event. */
-function historyAfter(before: RoundHistory, { state, durable, incarnation }: PaxosNode): RoundHistory {
-  const begunEarlier = incarnation === before.incarnation ? before.begun : 0
-  const begun = state.attempt?.ballot.round ?? begunEarlier
-
-  const isBegunDurable = begun > 0 && durable.round >= begun
-  const lastDurable = isBegunDurable ? Math.max(begun, before.lastDurable) : before.lastDurable
-  return { lastDurable, begun, incarnation }
-}
-
-/**
- * A proposer never reuses a round that other nodes may have seen, even after a restart. It sends nothing in a round
- * until that round is on its disk. So after a crash, it may reuse only a round that never got there.
- */
-const ballotsAreNew: Invariant<PaxosNode> = {
-  name: 'ballots are new',
-  watch: () => {
-    const histories = new Map<NodeId, RoundHistory>()
-    return (node) => {
-      const { id, incarnation } = node
-      const before = histories.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
-      histories.set(id, historyAfter(before, node))
-
-      const ballot = node.state.attempt?.ballot
-      if (ballot === undefined) return undefined
-      if (ballot.id !== id) return `${id} uses the ballot ${describeBallot(ballot)}`
-
-      // Without a restart, the proposer may stay in its round or go higher. After a restart, it must go above the last
-      // durable round.
-      const isRestarted = incarnation !== before.incarnation
-      const lowestAllowed = isRestarted ? before.lastDurable + 1 : before.begun
-      if (ballot.round >= lowestAllowed) return undefined
-      return `${id} begins round ${ballot.round} again, after round ${before.lastDurable}`
-    }
-  },
-}
-
-/**
- * An acceptor's promised and accepted ballots never fall below what was once on its disk, and its promise is never
- * below the ballot that it has accepted. Both must hold for the state on disk and for the state in memory.
- */
-const promisesAreKept: Invariant<PaxosNode> = {
-  name: 'promises are kept',
-  watch: () => {
-    /** What each acceptor had on its disk after its previous event. */
-    const last = new Map<NodeId, Pick<PaxosState, 'promised' | 'accepted'>>()
-    return ({ id, state, durable }) => {
-      const before = last.get(id)
-      last.set(id, { promised: durable.promised, accepted: durable.accepted })
-
-      for (const { promised, accepted } of [durable, state]) {
-        if (accepted !== undefined && isLower(promised, accepted.ballot))
-          return `${id} has accepted ${describeBallot(accepted.ballot)}, but has promised only ${describeBallot(promised)}`
-        if (before === undefined) continue
-
-        if (isLower(promised, before.promised))
-          return `${id} promised ${describeBallot(before.promised)}, but now remembers only ${describeBallot(promised)}`
-
-        if (before.accepted === undefined) continue
-        if (accepted === undefined || isLower(accepted.ballot, before.accepted.ballot))
-          return `${id} accepted ${describeBallot(before.accepted.ballot)}, but has forgotten it`
-      }
-      return undefined
-    }
-  },
-}
-
-/** Every promise or acceptance that a proposer or learner counts is durable on the acceptor. */
-const durableQuorum: Invariant<PaxosNode> = {
-  name: 'durable before sent',
-  watch: () => (node, nodes) => {
-    const { attempt, votes } = node.state
-    const diskOf = (id: NodeId): PaxosState | undefined => nodes.find((each) => each.id === id)?.durable
-
-    for (const id of Object.keys(attempt?.promises ?? {})) {
-      const promised = diskOf(id)?.promised
-      if (attempt !== undefined && promised !== undefined && isLower(promised, attempt.ballot))
-        return `${node.id} counts ${id}'s promise in ${describeBallot(attempt.ballot)}, which is not durable`
-    }
-
-    for (const { ballot, from } of votes) {
-      for (const id of from) {
-        const stored = diskOf(id)
-        if (stored !== undefined && (stored.accepted === undefined || isLower(stored.accepted.ballot, ballot)))
-          return `${node.id} counts ${id}'s vote in ${describeBallot(ballot)}, which is not durable`
-      }
-    }
-    return undefined
   },
 }
 
@@ -232,13 +124,4 @@ function highestOf(proposals: readonly Proposal[]): Proposal | undefined {
 /** Whether two values are the same command. The checksum stands in for its bytes. */
 function isSameValue(a: Command, b: Command): boolean {
   return a.origin === b.origin && a.sequence === b.sequence && a.checksum === b.checksum
-}
-
-function describeBallot({ round, id }: Ballot): string {
-  return `${round}.${id}`
-}
-
-function describeValue({ origin, sequence, checksum }: Command): string {
-  // A client's command is named by its origin and number. A value that has neither is named by its checksum.
-  return origin === '' && sequence === 0 ? `the value with checksum ${checksum}` : `${origin}/${sequence}`
 }

@@ -8,9 +8,10 @@ import type { PaxosState, Votes } from './state.ts'
  */
 export function isIrrelevant(message: Message, from: NodeId, state: PaxosState): boolean {
   switch (message.type) {
-    // A proposer ignores a promise for an old ballot, one that comes after it has picked its value, and a duplicate.
-    case 'promise':
-      return isOver(message.ballot, state) || state.attempt?.value !== undefined || isPromiseCounted(from, state)
+    case 'promise': {
+      const hasPickedValue = state.attempt?.value !== undefined
+      return isOver(message.ballot, state) || hasPickedValue || isPromiseCounted(from, state)
+    }
     case 'refused':
       return isOver(message.ballot, state)
     case 'accepted':

@@ -16,9 +16,10 @@ export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: No
 
   // `state.votes` has one group for each ballot, in ascending order, with the acceptors that voted in it. Take this
   // acceptor out of its earlier group, and add it to the group of this ballot.
-  const groups = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
+  const groups = state.votes.map((votes) => withoutVoteOf(from, votes)).filter((votes) => votes.from.length > 0)
   const sameBallot = groups.find((votes) => isSame(votes.ballot, ballot))
-  const joined: Votes = { ballot, value, from: [...(sameBallot?.from ?? []), from].toSorted() }
+  const earlierVoters = sameBallot?.from ?? []
+  const joined: Votes = { ballot, value, from: [...earlierVoters, from].toSorted() }
   const otherGroups = groups.filter((group) => group !== sameBallot)
   state.votes = [...otherGroups, joined].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
 
@@ -30,7 +31,7 @@ export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: No
   if (options.acceptedTo === 'proposer') announceChosen(paxos, { ballot, value })
 }
 
-function without(acceptor: NodeId, { ballot, value, from }: Votes): Votes {
+function withoutVoteOf(acceptor: NodeId, { ballot, value, from }: Votes): Votes {
   return { ballot, value, from: from.filter((id) => id !== acceptor) }
 }
 

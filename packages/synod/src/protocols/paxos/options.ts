@@ -1,6 +1,6 @@
 import { assert, majority, type Milliseconds, type NodeId } from '../../core/index.ts'
 
-/** Options for `Paxos`. */
+/** Options for `Paxos`. Section numbers refer to Lamport's "Paxos Made Simple". */
 export interface PaxosOptions {
   /**
    * The number of acceptors that each phase needs. Every phase 1 quorum must intersect every phase 2 quorum, so the two

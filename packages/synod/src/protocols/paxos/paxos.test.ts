@@ -38,9 +38,9 @@ test('quorums that might not intersect, or that exceed the cluster, are rejected
 test('a phase 2 quorum need not be a majority', () => {
   const world = paxosWorld('abcd', { quorums: { prepare: 3, accept: 2 } })
 
-  // d gets no message, and c only the prepare.
+  // a and b get every message, c only the prepare, and d none.
   world.ask('a', (proposer) => proposer.propose(value('x')))
-  world.deliverAll(({ to, message: { type } }) => to !== 'd' && (to !== 'c' || type === 'prepare'))
+  world.deliverAll(({ to, message }) => to === 'a' || to === 'b' || (to === 'c' && message.type === 'prepare'))
 
   expect(world.decided.map(({ id }) => id)).toEqual(['a', 'b'])
 })

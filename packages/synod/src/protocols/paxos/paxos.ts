@@ -43,6 +43,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
     onPropose(this, value)
   }
 
+  /** The only timer is `retry`, which starts a new ballot. */
   timeout(): void {
     onRetry(this)
   }

@@ -24,6 +24,7 @@ export interface PaxosState {
   heard: number
 
   // Learner
+
   /** Each acceptor's latest known acceptance, grouped by ballot, lowest first. */
   votes: Votes[]
   /** The chosen proposal, once it is known. Durable. */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
+import { present } from '../../../core/index.ts'
 
 // Each test plays the peers of member a. `accept(from, round, valuesBySlot, decidedSlot)` delivers a leader's request,
 // and `accepted(from, slots, ballot)` a follower's response. `take(type)` removes and returns the messages that a has
@@ -15,7 +16,7 @@ describe('pitfall C6: a quorum belongs to one ballot', () => {
     // a becomes the leader. It first asks whether its peers would support it (`canvass`), and then collects their
     // promises. As the leader, it proposes a no-op in slot 1.
     member.timeout('election')
-    const round = member.take('canvass')[0]?.round ?? 0
+    const { round } = present(member.take('canvass')[0], 'the member asks for support')
     for (const id of ['b', 'c']) {
       const { promised } = member.state
       member.receive(id, { type: 'support', round, granted: true, promised, decided: 0 })
@@ -42,54 +43,6 @@ describe('pitfall C6: a quorum belongs to one ballot', () => {
 
     member.accept('c', 2, { 1: commandOf('y', 2) }, 1)
     expect(member.decided).toEqual(['y'])
-  })
-})
-
-// Goal: a leader announces a decision to a follower at once and in one message, but not before the follower has the
-// value. An announcement that overtook the value would make the follower request it again. Method: one follower
-// responds late.
-describe('pitfall own: announcing a decision', () => {
-  /** Removes the leader's announcements from its outbox, and returns their receivers with the decided slot. */
-  function takeAnnouncements(member: OneMember): [string, number][] {
-    const announcements = member.take('accept').filter(({ proposals }) => proposals.length === 0)
-    return announcements.map(({ to, decided }) => [to, decided])
-  }
-
-  /** a leads, and has proposed its no-op in slot 1. The messages with that proposal are discarded. */
-  function leaderOfThree(): OneMember {
-    const member = new OneMember()
-    member.campaign()
-    member.promise('b')
-    member.take('accept')
-    return member
-  }
-
-  test('each follower is told of a decision as soon as it has accepted everything', () => {
-    const member = leaderOfThree()
-
-    member.accepted('b', [1])
-    expect(member.state.decided).toBe(1)
-    expect(takeAnnouncements(member)).toEqual([['b', 1]])
-
-    member.accepted('c', [1])
-    expect(takeAnnouncements(member)).toEqual([['c', 1]])
-  })
-
-  test('a follower that is sent the next value learns of the decision with it, and gets no other announcement', () => {
-    const member = leaderOfThree()
-    member.accepted('b', [1])
-    takeAnnouncements(member) // Discards the announcement to b.
-
-    member.paxos.propose({ origin: 'a', sequence: 1, checksum: 1, bytes: new Uint8Array(1) })
-    member.settle()
-    // Both followers get one message, with slot 1 as decided and one proposal.
-    expect(member.take('accept').map(({ to, decided, proposals }) => [to, decided, proposals.length])).toEqual([
-      ['b', 1, 1],
-      ['c', 1, 1],
-    ])
-
-    member.accepted('c', [1])
-    expect(takeAnnouncements(member)).toEqual([])
   })
 })
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
+import { present } from '../../../core/index.ts'
 
 // Each test runs one real member, whose ID is `a`, and plays its peers `b`, `c` and so on.
 //
@@ -27,7 +28,7 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
     // The supporters also report their promise for round 2, so that the member begins phase 1 in a higher round.
     member.timeout('lease')
     member.timeout('election')
-    const round = member.take('canvass')[0]?.round ?? 0
+    const { round } = present(member.take('canvass')[0], 'the member asks for support')
     for (const id of ['b', 'c']) {
       member.receive(id, { type: 'support', round, granted: true, promised: { round: 2, id: 'd' }, decided: 0 })
     }
@@ -52,7 +53,7 @@ describe('pitfall C3: holes are filled', () => {
     const values = member.proposed()
     expect(Object.keys(values)).toEqual(['1', '2', '3', '4', '5'])
     // A no-op that fills a hole has the term 0. `termStart` is the slot of the leader's own no-op.
-    expect([2, 3].map((slot) => values[slot])).toEqual([{ term: 0 }, { term: 0 }])
+    for (const hole of [2, 3]) expect(values[hole]).toEqual({ term: 0 })
     expect(values[5]).toMatchObject({ term: member.state.promised.round })
     expect(member.state.termStart).toBe(5)
   })
@@ -92,7 +93,7 @@ describe('pitfall C4: ballots survive restarts', () => {
 // Goal: two candidates do not preempt each other forever. Each waits for a random time, a live leader is protected, and
 // a candidate that hears of a higher ballot gives up. Method: check one member's timers and responses.
 describe('pitfall C5: duels end', () => {
-  test('a candidate waits for a time drawn from [T, 2T)', () => {
+  test('a candidate waits for a time between one and two election timeouts', () => {
     const member = new OneMember()
     const { electionTimeoutMin } = member.options
 
@@ -107,7 +108,8 @@ describe('pitfall C5: duels end', () => {
 
     member.prepare('c', 2)
     member.receive('c', { type: 'canvass', round: 2, decided: 0 })
-    expect([...member.take('promise'), ...member.take('support')]).toEqual([])
+    expect(member.take('promise')).toEqual([])
+    expect(member.take('support')).toEqual([])
 
     member.timeout('lease')
     member.prepare('c', 2)

@@ -34,9 +34,12 @@ describe('pitfall C8: snapshots carry their membership', () => {
     }
   })
 
-  test.each([9, 13, 20])('a snapshot at slot %i has only one set of voters', (index) => {
-    const membership = membershipAt({ memberships, decided: index }, index, alpha)
-    expect(membership).toEqual(index < 10 ? before : after)
+  test.each([
+    { index: 9, expected: before },
+    { index: 13, expected: after }, // The last slot of the old voters, so no later slot needs them.
+    { index: 20, expected: after },
+  ])('a snapshot at slot $index has only one set of voters', ({ index, expected }) => {
+    expect(membershipAt({ memberships, decided: index }, index, alpha)).toEqual(expected)
   })
 })
 
@@ -50,9 +53,10 @@ describe('pitfall C9: a change takes effect α slots later', () => {
       { index: 0, membership: simpleMembership(['a', 'b', 'c']) },
       { index: 10, membership: simpleMembership(['d']) },
     ]
-    const voters = (slot: number): string => electorateAt({ memberships, decided: 10 }, slot, alpha).voters.join('')
+    const votersAt = (slot: number): readonly string[] => electorateAt({ memberships, decided: 10 }, slot, alpha).voters
 
-    expect([11, 12, 13, 14, 15].map(voters)).toEqual(['abc', 'abc', 'abc', 'd', 'd'])
+    for (const slot of [11, 12, 13]) expect(votersAt(slot)).toEqual(['a', 'b', 'c'])
+    for (const slot of [14, 15]) expect(votersAt(slot)).toEqual(['d'])
   })
 
   test('a leader proposes at most α slots ahead of what is decided', () => {
@@ -62,8 +66,10 @@ describe('pitfall C9: a change takes effect α slots later', () => {
     const propose = (name: string): boolean => member.paxos.propose(present(commandOf(name).command, 'it is a command'))
 
     // The leader's no-op takes the first of the four slots.
-    expect(['v', 'w', 'x', 'y', 'z'].map(propose)).toEqual([true, true, true, false, false])
+    for (const name of ['v', 'w', 'x']) expect(propose(name)).toBe(true)
+    for (const name of ['y', 'z']) expect(propose(name)).toBe(false)
 
+    // Deciding slot 1 makes room for one more proposal.
     member.settle()
     member.accepted('b', [1])
     expect(propose('y')).toBe(true)

@@ -5,6 +5,11 @@ import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-
 // `accepted(from, slots, ballot, round)` delivers a response, where `round` is the number of the heartbeat that it
 // answers. `read(id)` begins a read, and `readable` maps the ID of each confirmed read to the slot that it must see.
 
+/** Delivers b's response to the leader's most recent round of heartbeats. */
+function confirmLatestRound(member: OneMember): void {
+  member.accepted('b', [], member.state.promised, member.state.round)
+}
+
 // Goal: reads never rely on a lease, which could outlive the leadership (unlike in "Paxos Made Live", §5.2). Method: a
 // leader that was confirmed a moment ago gets another read, which must wait for a new round of heartbeats.
 describe('pitfall C7: no leases', () => {
@@ -15,13 +20,13 @@ describe('pitfall C7: no leases', () => {
     member.accepted('b', [1])
 
     member.paxos.read(1)
-    member.accepted('b', [], member.state.promised, member.state.round)
+    confirmLatestRound(member)
     expect(member.readable.has(1)).toBe(true)
 
     member.paxos.read(2)
     expect(member.readable.has(2)).toBe(false)
 
-    member.accepted('b', [], member.state.promised, member.state.round)
+    confirmLatestRound(member)
     expect(member.readable.has(2)).toBe(true)
   })
 })
@@ -61,17 +66,17 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     member.accepted('b', [1], member.state.promised, 1)
     expect(member.state.decided).toBe(1)
 
-    const { round } = member.state
+    const roundBeforeRead = member.state.round
     expect(member.paxos.read(1)).toBe(true)
 
-    member.accepted('b', [], member.state.promised, round)
+    member.accepted('b', [], member.state.promised, roundBeforeRead)
     expect(member.readable.size).toBe(0)
 
-    member.accepted('b', [], member.state.promised, member.state.round)
+    confirmLatestRound(member)
     expect(member.readable.get(1)).toBe(1)
   })
 
-  test('a read that new voters confirm includes the last slots of the old ones, which a later leader may have decided', () => {
+  test('a read that only the new voters confirm must see every slot of the old voters', () => {
     // a is elected by five voters. `campaign` provides b's support, and a quorum needs c's too.
     const member = new OneMember(['a', 'b', 'c', 'd', 'e'], { alpha: 4 })
     member.campaign()
@@ -90,7 +95,7 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
 
     // A read arrives, and b responds to its round. a and b are a quorum of the new voters, but not of the old ones.
     member.paxos.read(1)
-    member.accepted('b', [], member.state.promised, member.state.round)
+    confirmLatestRound(member)
 
     // Acceptances that were sent before the read now decide the slots 3 to 5. The new voters take over, so the read is
     // confirmed.

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../../core/index.ts'
 import { drawPlan, simulate } from '../../../simulator/index.ts'
 import { paxosWorld, value } from '../../../../test/fixtures/paxos/paxos-script.ts'
 import { paxosSubject } from '../../../lab/paxos/paxos-subject.ts'
@@ -16,14 +17,12 @@ test('a refused proposer uses randomized exponential backoff', () => {
   const delays: unknown[] = []
   for (let refusals = 1; refusals <= 5; refusals++) {
     // b refuses a's current ballot, because it has promised a higher one. The retry must go above that promise.
-    const { attempt } = world.node('a').state
+    const { ballot } = present(world.node('a').state.attempt, 'a has begun a ballot')
     const promised = { round: 10 * refusals, id: 'b' }
-    world.ask('a', (proposer) =>
-      proposer.receive({ type: 'refused', ballot: attempt?.ballot ?? promised, promised }, 'b'),
-    )
+    world.ask('a', (proposer) => proposer.receive({ type: 'refused', ballot, promised }, 'b'))
     delays.push(world.wait('a', 'retry'))
     world.fire('a', 'retry')
-    expect(world.node('a').state.attempt?.ballot.round).toBe(10 * refusals + 1)
+    expect(world.node('a').state.attempt?.ballot.round).toBe(promised.round + 1)
   }
 
   // The upper bound doubles with each refusal, up to 16 times `backOff`.
@@ -47,11 +46,15 @@ test('nodes forward values to the distinguished proposer, and take over if it cr
   world.ask('b', (proposer) => proposer.propose(value('y')))
   world.ask('c', (proposer) => proposer.propose(value('z')))
   // A `wish` message forwards a value.
-  expect(world.underWay.map(({ to, message }) => `${message.type} ${to}`)).toEqual(['wish a', 'wish a'])
+  const forwarded = { to: 'a', message: { type: 'wish' } }
+  expect(world.underWay).toMatchObject([forwarded, forwarded])
 
   world.crash('a')
   world.deliverAll()
   world.fire('c', 'retry')
   world.deliverAll()
-  expect(world.decided.map(({ id, command }) => `${id} ${command?.origin}`)).toEqual(['b z', 'c z'])
+  expect(world.decided).toMatchObject([
+    { id: 'b', command: value('z') },
+    { id: 'c', command: value('z') },
+  ])
 })

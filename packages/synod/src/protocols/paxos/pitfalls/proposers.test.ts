@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { paxosWorld, value } from '../../../../test/fixtures/paxos/paxos-script.ts'
-import { present } from '../../../core/index.ts'
 
 // `paxosWorld('abc')` has one node for each letter. `ask(id, action)` calls a method of that node, `underWay` holds the
 // messages that were sent, and `deliverAll(filter)` delivers those that pass the filter. With 'by hand', a node's disk
@@ -12,36 +11,35 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
   const x = { ballot: { round: 1, id: 'a' }, value: value('x') }
   const y = { ballot: { round: 2, id: 'b' }, value: value('y') }
 
-  test.each([[[x, y, x]], [[y, x, x]], [[x, x, y]]])(
-    'a proposer picks the value with the highest ballot (order %#)',
-    (reports) => {
-      const world = paxosWorld('abcde')
-      // Any three nodes other than the proposer e would do. Each is made to accept the proposal that it will report.
-      const acceptors = ['a', 'b', 'd']
-      for (const [i, id] of acceptors.entries()) {
-        const proposal = present(reports[i], 'each acceptor has a report')
-        world.ask(id, (acceptor) => acceptor.receive({ type: 'accept', ...proposal }, id))
-      }
-      world.underWay.length = 0 // Loses the acceptances, so that no node learns a value.
+  // What each acceptor has accepted. Any three nodes other than the proposer e would do.
+  test.each([
+    { a: x, b: y, d: x },
+    { a: y, b: x, d: x },
+    { a: x, b: x, d: y },
+  ])('a proposer picks the value with the highest ballot (order %#)', (acceptedBy) => {
+    const world = paxosWorld('abcde')
+    const acceptors = Object.keys(acceptedBy)
+    for (const [id, proposal] of Object.entries(acceptedBy))
+      world.ask(id, (acceptor) => acceptor.receive({ type: 'accept', ...proposal }, id))
+    world.underWay.length = 0 // Loses the acceptances, so that no node learns a value.
 
-      // e's first ballot is below y's, so it is refused.
-      world.ask('e', (proposer) => proposer.propose(value('z')))
-      for (const packet of world.underWay.slice()) {
-        if (acceptors.includes(packet.to)) world.deliver(packet)
-        else world.lose(packet)
-      }
-      world.deliverAll(({ message }) => message.type === 'refused')
+    // e's first ballot is below y's, so it is refused.
+    world.ask('e', (proposer) => proposer.propose(value('z')))
+    for (const packet of world.underWay.slice()) {
+      if (acceptors.includes(packet.to)) world.deliver(packet)
+      else world.lose(packet)
+    }
+    world.deliverAll(({ message }) => message.type === 'refused')
 
-      // Its second ballot gets the promises of all three.
-      world.fire('e', 'retry')
-      for (const packet of world.underWay.slice()) if (acceptors.includes(packet.to)) world.deliver(packet)
-      world.deliverAll(({ message }) => message.type === 'promise')
+    // Its second ballot gets the promises of all three.
+    world.fire('e', 'retry')
+    for (const packet of world.underWay.slice()) if (acceptors.includes(packet.to)) world.deliver(packet)
+    world.deliverAll(({ message }) => message.type === 'promise')
 
-      const proposed = world.underWay.filter(({ message }) => message.type === 'accept')
-      expect(proposed).toHaveLength(5)
-      for (const { message } of proposed) expect(message).toMatchObject({ value: { origin: 'y' } })
-    },
-  )
+    const proposed = world.underWay.filter(({ message }) => message.type === 'accept')
+    expect(proposed).toHaveLength(5)
+    for (const { message } of proposed) expect(message).toMatchObject({ value: value('y') })
+  })
 
   test('a proposer proposes its own value if no acceptor has accepted one', () => {
     const world = paxosWorld('abc')
@@ -49,7 +47,7 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
     world.ask('a', (proposer) => proposer.propose(value('x')))
     world.deliverAll(({ message }) => message.type !== 'accept')
 
-    expect(world.underWay[0]?.message).toMatchObject({ type: 'accept', value: { origin: 'x' } })
+    expect(world.underWay[0]?.message).toMatchObject({ type: 'accept', value: value('x') })
   })
 })
 
@@ -87,9 +85,10 @@ describe('pitfall C4: ballots survive restarts', () => {
 
     for (const id of ['a', 'b', 'c']) world.ask(id, (proposer) => proposer.propose(value(id)))
 
-    const ballots = world.underWay.map(({ message }) =>
-      message.type === 'prepare' ? JSON.stringify(message.ballot) : '',
-    )
-    expect(new Set(ballots).size).toBe(3)
+    // Only prepares are in flight, and they differ only in their ballots.
+    const prepares = world.underWay.map(({ message }) => message)
+    for (const { type } of prepares) expect(type).toBe('prepare')
+    const distinct = new Set(prepares.map((prepare) => JSON.stringify(prepare)))
+    expect(distinct.size).toBe(3)
   })
 })

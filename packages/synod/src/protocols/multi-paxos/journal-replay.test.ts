@@ -1,0 +1,120 @@
+import { expect, test } from 'vitest'
+import { simpleMembership } from '../../core/index.ts'
+import { initialState } from './state.ts'
+import { digestOf, fold, loseRecords, restore } from './durable.ts'
+import type { Durable } from './messages.ts'
+import { MultiPaxos } from './multi-paxos.ts'
+import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
+
+// Goal: a member's state is right after unusual sequences of journal records. The tests apply records with `fold`, as a
+// running member does, or with `restore`, as at startup.
+//
+// - The journal consists of segments. A segment's _head_ is a `checkpoint` record, whose `last` is the log's last slot.
+// - A `snapshot` record allows the log to be dropped up to its `through`. `state.compacted` is the last dropped slot.
+// - `state.claimed` is the last decided slot according to the records.
+// - A member that has lost records is _under repair_ until its peers have restored them. `state.repair` is set
+//   meanwhile, and a `repaired` record ends the repair.
+
+const membership = simpleMembership(['a', 'b', 'c'])
+const memberships = [{ index: 0, membership }]
+/** The fields that every record has. */
+const hardState = { promised: { round: 1, id: 'b' }, decided: 0 }
+/** A repair of the slots up to 6. It is not yet `known` what else was lost, because no peer has responded. */
+const repairThrough6 = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
+
+/** The head of a segment that begins with an empty log, on a member that is not under repair. */
+const emptyHead = {
+  type: 'checkpoint',
+  ...hardState,
+  last: 0,
+  snapshot: undefined,
+  memberships,
+  repair: undefined,
+} as const
+
+/** The record that the member has accepted a command in each of these slots. */
+function acceptedIn(...slots: number[]): Durable {
+  const accepted = slots.map((slot) => ({ slot, ballot: hardState.promised, value: commandOf('x') }))
+  return { type: 'accepted', ...hardState, accepted }
+}
+
+/** The record of a snapshot at this slot, which allows the whole log up to there to be dropped. */
+function snapshotAt(index: number): Durable {
+  return { type: 'snapshot', ...hardState, snapshot: { index, term: 1, membership }, through: index }
+}
+
+// After a loss, the slots before the snapshot may not hold the decided values, so they must stay dropped after a
+// restart.
+test('replaying the end of a repair compacts the log up to the snapshot', () => {
+  const state = initialState()
+  fold(state, emptyHead)
+  fold(state, acceptedIn(1, 2, 3))
+  const snapshot = { index: 3, term: 1, membership }
+  fold(state, { type: 'snapshot', ...hardState, decided: 3, snapshot, through: 1 })
+  expect(state.compacted).toBe(1)
+
+  restore(state, { type: 'repaired', ...hardState, decided: 3, digest: 0 })
+  expect(state.compacted).toBe(3)
+})
+
+// A member lost its snapshot at slot 5, and was repaired with a peer's older one. Its discarded log is still readable.
+test('a log that was rebuilt after the loss of its snapshot is restored without the discarded one', () => {
+  const beforeLoss = [emptyHead, acceptedIn(1, 2, 3, 4, 5, 6), snapshotAt(5)]
+  const sinceLoss = [{ ...emptyHead, repair: repairThrough6 }, snapshotAt(2), acceptedIn(3, 4, 5, 6)]
+
+  // The `repaired` record has a digest of the rebuilt log, so build that log as the running member did.
+  const running = initialState()
+  for (const record of sinceLoss) fold(running, record)
+  const repaired = { type: 'repaired', ...hardState, decided: 6, digest: digestOf(running) } as const
+
+  const state = initialState()
+  for (const record of [...beforeLoss, ...sinceLoss, repaired]) restore(state, record)
+
+  expect(state).toMatchObject({ repair: undefined, snapshot: { index: 2 }, compacted: 2, claimed: 6 })
+})
+
+// A segment's head says how long the discarded log was. That must survive the loss of a record before the head.
+test('a segment head restores the length of a discarded log', () => {
+  const state = initialState()
+
+  loseRecords(state)
+  restore(state, { ...emptyHead, repair: repairThrough6 })
+
+  expect(state.repair).toMatchObject({ known: false, through: 6 })
+})
+
+// Records that were queued when a segment began follow its head, and a power failure may tear them off.
+test('the decided slot in a segment head is ignored, because its values may not be in the journal', () => {
+  const state = initialState()
+  fold(state, emptyHead)
+  fold(state, acceptedIn(1))
+
+  fold(state, { ...emptyHead, decided: 2, last: 2 })
+  expect(state.claimed).toBe(0)
+
+  // The same field is believed in any other record. A `hard` record has nothing else.
+  fold(state, { type: 'hard', ...hardState, decided: 1 })
+  expect(state.claimed).toBe(1)
+})
+
+// Slot 9 adds the voter d. A power failure tore off the record that slot 9 is decided, but left a segment head that
+// lists the new membership. The member must not report that membership while it reads its journal. It goes back to the
+// old one when it starts, and d would then look removed.
+test('a member uses the same membership before and after it starts', () => {
+  // `OneMember` starts at once, so only its environment is borrowed, for an engine that has not started.
+  const { paxos, options } = new OneMember()
+  const member = new MultiPaxos(paxos.env, options)
+  const before = simpleMembership(['a', 'b', 'c'])
+  const after = simpleMembership(['a', 'b', 'c', 'd'])
+  const withChange = [
+    { index: 0, membership: before },
+    { index: 9, membership: after },
+  ]
+
+  member.restore(member.bootstrap(before))
+  member.restore({ ...emptyHead, decided: 9, last: 9, memberships: withChange })
+  expect(member.status.committedMembership).toEqual(before)
+
+  member.start()
+  expect(member.status.committedMembership).toEqual(before)
+})

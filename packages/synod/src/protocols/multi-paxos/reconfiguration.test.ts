@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest'
+import { membersOf, simpleMembership } from '../../core/index.ts'
+import { OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
+
+// Rare orders of events during a membership change. A new membership takes effect `alpha` slots after the slot that
+// holds it. A value with only a `term` is a no-op.
+//
+// `OneMember` is member a of the voters a, b and c. The test plays its peers:
+//
+// - `campaign()` and `promise(from)` make it the leader.
+// - `accept(from, round, valuesBySlot, decidedSlot)` and `accepted(from, slots)` deliver a peer's message.
+// - `settle()` delivers its messages to itself, and `take(type)` removes and returns those that it has sent.
+
+// A new voter starts as a learner, and the leader promotes it once it has caught up. Here the leader promotes d in the
+// same event in which e's addition is decided. The promotion must not drop e.
+test('a membership change builds on the one that has just been decided', () => {
+  const member = new OneMember()
+  member.campaign()
+  member.promise('b')
+  member.accepted('b', [1]) // Decides the new leader's first value.
+
+  expect(member.paxos.change([{ type: 'addVoter', id: 'd', contact: '' }])).toEqual({ index: 2 })
+
+  member.settle()
+  member.accepted('b', [2])
+  expect(member.paxos.change([{ type: 'addLearner', id: 'e', contact: '' }])).toEqual({ index: 3 })
+
+  member.settle()
+
+  // d has caught up by the time that b's acceptance decides slot 3.
+  const { promised: ballot, round } = member.state
+  member.receive('d', { type: 'accepted', ballot, slots: [], decided: 2, round })
+  member.accepted('b', [3])
+
+  // Every membership from slot 3 on has e, both among the adopted ones and in the log.
+  const [, , ...adoptedSinceSlot3] = member.state.memberships // Skips the initial one, and d's addition.
+  for (const adopted of adoptedSinceSlot3) expect(membersOf(adopted.membership)).toContain('e')
+  const [, , ...logFromSlot3] = member.state.log
+  expect(logFromSlot3.flatMap((accepted) => accepted?.value.membership ?? [])).toMatchObject([
+    { voters: ['a', 'b', 'c'], learners: ['d', 'e'] },
+    { voters: ['a', 'b', 'c', 'd'], learners: ['e'] },
+  ])
+})
+
+// The old voters are released once a quorum of the new ones reports that it has decided every slot that needs them.
+// Such a report must survive a power failure, although a follower would not otherwise write anything for a heartbeat.
+test('during a membership change, a follower reports a decision only once it is durable', () => {
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
+  // Slot 2 removes c, so slot 3 is the last one that needs the old voters.
+  member.accept('b', 1, { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) } }, 0)
+  member.accept('b', 1, { 3: { term: 0 } }, 2)
+  member.take('accepted') // Discards the responses so far.
+
+  // From now on, the disk waits for `sync()`.
+  member.quick = false
+  member.accept('b', 1, {}, 3)
+  expect(member.take('accepted')).toEqual([])
+
+  member.sync()
+  expect(member.take('accepted')).toMatchObject([{ decided: 3 }])
+  expect(member.state).toMatchObject({ decided: 3, claimed: 3 })
+})
+
+// A member under repair has its decisions only in memory, so they must not count toward releasing the old voters.
+test('a member under repair does not report its decisions', () => {
+  const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
+  const proposals = { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) }, 3: { term: 0 } }
+  member.accept('b', 1, proposals, 0)
+  const unreadableRecords = 1
+  member.restart(unreadableRecords)
+  // Both peers report, so a accepts values again. Their logs are longer, so its repair is not over.
+  for (const id of ['b', 'c'])
+    member.receive(id, { type: 'tellPromise', promised: { round: 1, id: 'b' }, lastIndex: 9, memberships: [] })
+  expect(member.state.repair).toMatchObject({ known: true })
+
+  member.take('accepted') // Discards the responses so far.
+  member.accept('b', 1, proposals, 0)
+  member.accept('b', 1, {}, 3)
+  expect(member.state.decided).toBe(3)
+  expect(member.take('accepted')).toMatchObject([{ decided: 0 }, { decided: 0 }])
+})

@@ -1,0 +1,46 @@
+import { describe, expect, test } from 'vitest'
+import { learnNextSlot } from '../../../test/fixtures/multi-paxos/learn-next-slot.ts'
+import { ballotOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
+import { simpleMembership, type NodeId } from '../../core/index.ts'
+
+// A member that has lost its promise asks its peers for reports (`askPromise`). Each report names the members that may
+// have received that promise, and that must therefore be asked too.
+//
+// Goal: a removed voter is left out of the reports only once it can no longer win an election. Method: the test plays
+// the peers of member a. `take(type)` removes and returns the messages that a has sent.
+
+describe('a removed member', () => {
+  /**
+   * A member that has decided this many slots. d's removal is in slot 2. In this fixture a new membership takes effect
+   * 8 slots later, so d still votes up to slot 9.
+   */
+  function afterRemovalOfD({ decided }: { decided: number }): OneMember {
+    const member = new OneMember(['a', 'b', 'c', 'd'])
+    const removal = { term: 1, membership: simpleMembership(['a', 'b', 'c']) }
+    const noOp = { term: 0 }
+    for (let slot = 1; slot <= decided; slot++) learnNextSlot(member, ballotOf(1, 'b'), slot === 2 ? removal : noOp)
+    return member
+  }
+
+  /** Asks the member for a report, and returns the members that the report names. */
+  function namedBy(member: OneMember): NodeId[] {
+    member.receive('b', { type: 'askPromise' })
+    return member.take('tellPromise').flatMap(({ memberships }) => memberships.flatMap(({ members }) => members))
+  }
+
+  test('is named in reports for as long as it votes on an undecided slot', () => {
+    expect(namedBy(afterRemovalOfD({ decided: 8 }))).toContain('d')
+    expect(namedBy(afterRemovalOfD({ decided: 9 }))).not.toContain('d')
+  })
+
+  test('gets no promise from a peer that has omitted it, even after that peer restarts', () => {
+    const member = afterRemovalOfD({ decided: 9 })
+    namedBy(member) // The report omits d.
+    member.restart()
+
+    // The asker will not ask d about its forgotten promise, so d must never win an election with that promise.
+    member.receive('d', { type: 'prepare', ballot: ballotOf(2, 'd'), from: 2, transfer: false })
+
+    expect(member.take('promise')).toEqual([])
+  })
+})
