@@ -1,121 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { encodeUtf8, overlay, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
-import type { ManualEnvironment } from './manual-environment.ts'
-import { ManualWorld, type ManualWorldOptions } from './manual-world.ts'
+import { recorders, setTimer, startMining, type World } from '../../test/fixtures/simulator/recorder-world.ts'
+import { encodeUtf8, overlay, type NodeId } from '../core/index.ts'
 
-/**
- * Records each event with its time. It answers the message `echo` with another, repeats the timers `beat` and `spin`,
- * and sends "hello" to b at the timer `greet`.
- */
-class Recorder implements Protocol<string[], string, never> {
-  state: string[] = []
-  readonly env: ManualEnvironment<string, never>
-
-  constructor(env: ManualEnvironment<string, never>) {
-    this.env = env
-  }
-
-  restore(): void {}
-  start(): void {}
-
-  receive(message: string, from: NodeId): void {
-    if (message === 'echo') this.env.send(from, 'echo')
-    else this.state.push(`${message} from ${from} at ${this.env.now()}`)
-  }
-
-  timeout(timer: TimerName): void {
-    this.state.push(`${timer} at ${this.env.now()}`)
-    if (timer === 'beat') this.env.setTimer('beat', 100, 100)
-    if (timer === 'spin') this.env.setTimer('spin', 0, 0)
-    if (timer === 'greet') this.env.send('b', 'hello')
-  }
-}
-
-type World = ManualWorld<Recorder, string, never>
-
-function recorders(options: ManualWorldOptions = {}): World {
-  return new ManualWorld<Recorder, string, never>(['a', 'b', 'c'], (env) => new Recorder(env), options)
-}
-
-function setTimer(world: World, timer: TimerName, min: number, max = min): void {
-  world.ask('a', ({ env }) => env.setTimer(timer, min, max))
-}
+// Tests `ManualWorld`'s partitions, the capabilities that it gives to a node, and its errors.
+//
+// `recorders()` is a world with the nodes a, b and c, whose `state` lists their events. `setTimer` acts on node a. The
+// timer `beat` repeats every 100 ms, `spin` repeats without delay, and the message `echo` is answered with another.
 
 function send(world: World, from: NodeId, to: NodeId, message = 'hello'): void {
   world.ask(from, ({ env }) => env.send(to, message))
 }
-
-describe('the clock', () => {
-  test('runFor fires the timers in the order of their times, up to and including its end', () => {
-    const world = recorders()
-    setTimer(world, 'late', 251)
-    setTimer(world, 'last', 250)
-    setTimer(world, 'beat', 100)
-
-    world.runFor(250)
-
-    expect(world.node('a').state).toEqual(['beat at 100', 'beat at 200', 'last at 250'])
-    expect(world.timers('a')).toEqual(['beat', 'late'])
-  })
-
-  test('runFor advances the clock and the date even if nothing happens', () => {
-    const world = recorders({ startDate: 5000 })
-
-    world.runFor(70)
-
-    expect(world.node('a').env.now()).toBe(70)
-    expect(world.node('a').env.date()).toBe(5070)
-  })
-
-  test('runUntilQuiet stops at the last event, and messages take no time', () => {
-    const world = recorders()
-    setTimer(world, 'greet', 30)
-
-    world.runUntilQuiet()
-
-    expect(world.node('b').state).toEqual(['hello from a at 30'])
-    expect(world.now).toBe(30)
-  })
-
-  test('the seed chooses a delay within the range of the timer', () => {
-    const delayWith = (seed: number): number => {
-      const world = recorders({ seed })
-      setTimer(world, 'once', 100, 200)
-      world.runUntilQuiet()
-      return world.now
-    }
-
-    const delays = [1, 2, 3, 4, 5].map(delayWith)
-
-    expect(new Set(delays).size).toBe(5)
-    expect(delays.every((delay) => delay >= 100 && delay < 200)).toBe(true)
-    expect(delayWith(1)).toBe(delays[0])
-  })
-
-  test('an overdue timer does not turn the clock back', () => {
-    const world = recorders()
-    setTimer(world, 'once', 10)
-
-    world.now = 500
-    world.runFor(0)
-
-    expect(world.node('a').state).toEqual(['once at 500'])
-  })
-
-  test('manual control neither moves the clock nor tosses the coin', () => {
-    // The coin answers a node's random choices. Neither a timer's range nor the time to mine may use it.
-    const tosses: NodeId[] = []
-    const world = recorders({ coin: (id) => tosses.push(id) })
-    setTimer(world, 'once', 100, 200)
-    world.ask('a', ({ env }) => env.mine('mined', new Uint8Array(80), 2n ** 250n))
-    expect(world.wait('a', 'once')).toEqual({ min: 100, max: 200 })
-
-    world.fire('a', 'once')
-
-    expect(world.node('a').state).toEqual(['once at 0'])
-    expect(tosses).toEqual([])
-  })
-})
 
 describe('partitions', () => {
   test('messages between groups are lost, and the nodes that are not named stay connected', () => {
@@ -157,7 +51,7 @@ describe('capabilities', () => {
   test('the time to mine is inversely proportional to the hash rate, and a rate of 0 finds nothing', () => {
     const durationWith = (hashRate: number): number | undefined => {
       const world = recorders({ hashRate: () => hashRate })
-      world.ask('a', ({ env }) => env.mine('mined', new Uint8Array(80), 2n ** 250n))
+      startMining(world)
       return world.wait('a', 'mined')?.min
     }
 
@@ -179,6 +73,7 @@ describe('capabilities', () => {
 })
 
 describe('misuse', () => {
+  // Each row has the expected error message, and the call that causes it.
   test.for<[string, (world: World) => void]>([
     ['there is no node "z": the nodes are a, b, c', (world) => world.crash('z')],
     ['there is no node "y"', (world) => world.partition(['a'], ['y'])],

@@ -16,6 +16,9 @@ export interface TallyContext {
   failed(error: Failure): void
 }
 
+/** The size of a number, and of the length that precedes each operation in a batch. Both are little-endian. */
+const u32Bytes = 4
+
 /** A snapshot is produced in pieces, each with at most this many operations. */
 const operationsPerPiece = 64
 
@@ -36,10 +39,10 @@ export class TallyMachine implements StateMachine<TallyContext> {
 
     for (let offset = 0, i = 0; offset < batch.byteLength; i++) {
       const length = batch.getUint32(offset, true)
-      const value = batch.getUint32(offset + 4, true)
+      const value = batch.getUint32(offset + u32Bytes, true)
       this.operations.push(value)
       contexts?.[i]?.applied(this.operations.length)
-      offset += 4 + length
+      offset += u32Bytes + length
     }
   }
 
@@ -60,9 +63,9 @@ export class TallyMachine implements StateMachine<TallyContext> {
         const piece = operations.slice(at, at + operationsPerPiece)
         at += operationsPerPiece
 
-        const bytes = new Uint8Array(4 * piece.length)
+        const bytes = new Uint8Array(u32Bytes * piece.length)
         const view = new DataView(bytes.buffer)
-        for (const [i, operation] of piece.entries()) view.setUint32(4 * i, operation, true)
+        for (const [i, operation] of piece.entries()) view.setUint32(u32Bytes * i, operation, true)
         return bytes
       },
       close: () => undefined,
@@ -73,9 +76,9 @@ export class TallyMachine implements StateMachine<TallyContext> {
     const operations: number[] = []
     return {
       write: (bytes) => {
-        if (bytes.length % 4 !== 0) throw new Malformed('a piece of a tally is a list of numbers')
+        if (bytes.length % u32Bytes !== 0) throw new Malformed('a piece of a tally is a list of numbers')
         const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-        for (let at = 0; at < bytes.length; at += 4) operations.push(view.getUint32(at, true))
+        for (let at = 0; at < bytes.length; at += u32Bytes) operations.push(view.getUint32(at, true))
       },
       finish: () => {
         this.operations = operations
@@ -86,7 +89,7 @@ export class TallyMachine implements StateMachine<TallyContext> {
 
 /** Encodes a number as an operation. */
 export function tallyOperation(value: number): Uint8Array {
-  const bytes = new Uint8Array(4)
+  const bytes = new Uint8Array(u32Bytes)
   new DataView(bytes.buffer).setUint32(0, value, true)
   return bytes
 }

@@ -128,4 +128,4 @@ export { /** @deprecated Use `simulateReplicas` with your own state machine. */ 
 export { /** @deprecated Import it from `synod/simulate-replicas`, which loads faster. */ simulateReplicas } from '../../testing/replicas/simulate-replicas.ts'
 export { /** @deprecated Import it from `synod/simulate-replicas`, which loads faster. */ type SimulateReplicasOptions } from '../../testing/replicas/simulate-replicas.ts'
 export { /** @deprecated Import it from `synod/simulate-replicas`, which loads faster. */ type SimulatedReplicas } from '../../testing/replicas/simulated-replicas.ts'
-export { /** @deprecated Import it from `synod/simulate-replicas`, which loads faster. */ type SimulatedReplicasOptions } from '../../testing/replicas/simulated-replicas.ts'
+export { /** @deprecated Import it from `synod/simulate-replicas`, which loads faster. */ type SimulatedReplicasOptions } from '../../testing/replicas/simulated-replicas-options.ts'

@@ -38,14 +38,14 @@ class Branch {
     this.positionInParent = positionInParent
   }
 
-  /** The changes of this kind in the operations before `position`. */
+  /** How many changes of this kind touch the current key, in the operations before `position`. */
   countBefore(position: number, kind: number): number {
     let sum = 0
     for (let node = position; node > 0; node -= node & -node) sum += this.touching?.[counterIndex(node, kind)] ?? 0
     return sum
   }
 
-  /** The changes of this kind in the operations after `position`. */
+  /** Like `countBefore`, for the operations after `position`. */
   countAfter(position: number, kind: number): number {
     return this.countBefore(this.operations.length, kind) - this.countBefore(position + 1, kind)
   }

@@ -46,7 +46,7 @@ test('values that differ only late, or only in length, sort bytewise', () => {
 
   const result = other.range(rangeWith({ sortTarget: sortTargets.value }))
 
-  expect(result.type === 'range' && result.kvs.map(({ value }) => Array.from(value))).toEqual(values)
+  expect(result).toMatchObject({ type: 'range', kvs: values.map((value) => ({ value: Uint8Array.from(value) })) })
 })
 
 test('a result with more than pairsMax pairs is rejected', () => {

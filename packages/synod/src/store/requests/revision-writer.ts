@@ -146,6 +146,7 @@ export class RevisionWriter {
     const before = store.table.current(key)
     const page = before === 0 ? undefined : store.log.pageOf(before)
     const modRevision = store.revision + 1
+    // `true` includes the value in the pair.
     const prevKv = request.prevKv ? page?.keyValue(before, true) : undefined
 
     this.append({
@@ -170,7 +171,7 @@ export class RevisionWriter {
 
     // With `prevKv`, the client wants the deleted key-value pairs. They can get into the result in two ways:
     //
-    // - If the request is for an interval, and the budget has a `lateReader`, that fetches them from the log afterward.
+    // - If the request is for an interval, and the budget has a `reader`, that fetches them from the log afterward.
     // - Otherwise `collect` adds each pair just before its key is deleted, until the budget is used up.
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
@@ -211,6 +212,7 @@ export class RevisionWriter {
     const { store } = this
     assert(store.table.exists(key), 'only existing keys are deleted')
 
+    // A deletion is a change with version 0, and without a value or a lease.
     store.deletedKeys++
     this.append({
       bytes: store.table.view(key),

@@ -78,7 +78,7 @@ export class Transactions {
 
   /** Runs a read-only transaction. Unlike `run`, it does not see the changes of a revision in progress. */
   *read(txn: TxnRequest, moment: Moment, pairBudget: PairBudget, pace: Pace): Steps<TxnResult | StoreError> {
-    // A read is served by this member alone. Unlike a write, it is not _decided_, which means agreed through the log.
+    // This member serves a read alone, so it must change nothing. A write must be _decided_: agreed through the log.
     assert(isReadOnly(txn), 'a transaction that is not decided changes nothing')
     const path = yield* this.choose(txn, moment, pace)
     return path.type === 'error' ? path : this.readPath(path, moment, pairBudget)

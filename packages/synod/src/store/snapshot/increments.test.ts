@@ -1,15 +1,14 @@
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { encodeOperation, putOf, ReplicatedStore, type Operation, type Store } from '../index.ts'
-import { appendOperation } from '../operations/command.ts'
-import { Writer, type SnapshotSource } from '../../core/index.ts'
+import { commandOf } from '../../../test/fixtures/store/store-command.ts'
+import { put, remove } from '../../../test/fixtures/store/text-requests.ts'
+import type { SnapshotSource } from '../../core/index.ts'
+import { ReplicatedStore, type Operation, type Store } from '../index.ts'
 
 // An incremental snapshot has the changes since an earlier snapshot. `increments.version` identifies the current state,
 // `increments.keepFrom(version)` makes the store keep what a later increment needs, and `increments.since(version)`
 // creates that increment.
-
-const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 
 /** Reads a whole snapshot, which is delivered as a series of byte arrays. */
 function piecesOf(source: SnapshotSource): Uint8Array[] {
@@ -33,6 +32,7 @@ const aKey = fc.constantFrom('a', 'b', 'c', 'd')
  * - `save` takes an incremental snapshot.
  * - `lead` is a new leader's claim to the leases.
  * - `recover` skips revisions.
+ * - `upgrade` switches the store to the newer snapshot format.
  */
 const aStep = fc.oneof(
   { weight: 6, arbitrary: fc.record({ put: aKey, lease: fc.constantFrom(0, 0, 0, 1, 2) }) },
@@ -54,21 +54,19 @@ function operationFor(step: Exclude<Step, 'save' | 'recover'>, store: Store, ind
   if (step === 'upgrade') return { type: 'upgrade' }
   if (step === 'lead') return { type: 'leaseLead', term: index }
   if ('renew' in step) return checkpointOf(store, index, BigInt(step.renew))
-  if ('put' in step) return putOf(bytes(step.put), bytes(`${index}`), { lease: BigInt(step.lease) })
-  if ('delete' in step) return { type: 'deleteRange', key: bytes(step.delete), rangeEnd: bytes(''), prevKv: false }
+  if ('put' in step) return put(step.put, `${index}`, { lease: BigInt(step.lease) })
+  if ('delete' in step) return remove(step.delete)
   if ('grant' in step) return { type: 'leaseGrant', id: BigInt(step.grant), ttlSeconds: 9 }
   if ('revoke' in step) return { type: 'leaseRevoke', id: BigInt(step.revoke) }
   return { type: 'compact', revision: Math.max(0, store.revision - step.compactBack), physical: true }
 }
 
 function apply(machine: ReplicatedStore, operation: Operation): void {
-  const command = new Writer()
-  const encoded = new Writer()
-  encodeOperation(encoded, operation)
-  appendOperation(command, encoded.control.subarray(0, encoded.length))
-  machine.apply(machine.appliedIndex + 1, command.control.slice(0, command.length), undefined)
+  const noWaitingClients = undefined
+  machine.apply(machine.appliedIndex + 1, commandOf([operation]), noWaitingClients)
 }
 
+/** Frees the memory of all compacted history. */
 function reclaimAll(store: Store): void {
   const pagesPerCall = 9
   while (store.reclaim(pagesPerCall)) continue
@@ -128,12 +126,13 @@ test('a sink accepts the end of a snapshot and the header of an incremental one 
   const fullSnapshot = piecesOf(machine.snapshot())
   const { version } = increments
   increments.keepFrom(version)
-  machine.store.apply(putOf(bytes('a'), bytes('1')))
+  machine.store.apply(put('a', '1'))
 
   const restored = new ReplicatedStore(crc32)
   const sink = restored.install()
   sink.write(Buffer.concat([...fullSnapshot, ...piecesOf(increments.since(version))]))
   sink.finish()
 
+  // A new store has revision 1, so the put has arrived.
   expect(restored.store.revision).toBe(2)
 })

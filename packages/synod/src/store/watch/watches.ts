@@ -242,6 +242,7 @@ export class Watches implements StoreObserver {
   work(): boolean {
     this.deliverEvents()
 
+    // A new scan waits until the events of the last one are delivered, so that undelivered events cannot pile up.
     const [first] = this.behind
     if (first !== undefined && this.dueBehind === 0 && this.scan === undefined) this.beginScan(first)
     if (this.scan !== undefined) this.readHistory(this.scan)

@@ -5,12 +5,12 @@ import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: code that is deployed after `close` does not change the past. Method: the new code charges another price, so a
 // replay would change the total. A command is a quantity. `deploy` starts a member again with the given machine, and
-// `replica()` without a name picks any member.
+// `replica()` without a name picks any member. Each machine is made from its price: 1 in the old code, 100 in the new.
 
 /** Two runs without random faults. */
 const calm = { disturbances: false, seeds: 2 }
 
-const plain = (price: number, initial = 0): Machine<number, number, number> => ({
+const plain = (price: number, { initial = 0 } = {}): Machine<number, number, number> => ({
   initial: () => initial,
   apply: (total, quantity) => total + quantity * price,
 })
@@ -70,7 +70,7 @@ test('the initial state may still change if no command has run', async () => {
     await replicas.replica().read()
 
     await replicas.replica().close()
-    replicas.deploy('a', plain(1, 50))
+    replicas.deploy('a', plain(1, { initial: 50 }))
 
     expect(await replicas.replica().read()).toBe(50)
   })

@@ -61,7 +61,8 @@ test.each([raft, pbft])('an upgrade to tables applies each command once: $engine
     await replicas.heal()
     for (const member of replicas.members) {
       const counts = await replicas.replica(member).read((state) => new Map('counts' in state ? state.counts : []))
-      expect(new Map([...expected.keys()].map((id) => [id, counts.get(id)]))).toEqual(expected)
+      for (const [id, count] of expected) expect(counts.get(id), `the count of command ${id}`).toBe(count)
+      // No command was applied twice, not even one whose outcome is unknown.
       expect(new Set(counts.values())).toEqual(new Set([1n]))
     }
   })

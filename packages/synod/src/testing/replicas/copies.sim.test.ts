@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { addLocalValue, sumWithLocalValue } from '../../../test/fixtures/replicate/diverging-sum.ts'
+import { expectedStop } from '../../../test/fixtures/replicate/expected-stop.ts'
 import { present } from '../../core/index.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
@@ -11,13 +13,11 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 // Goal: a copy does not help its source to outvote another member. Method: a and b compute different states, while c is
 // down for so long that it needs a snapshot from one of them.
 //
+// The machine sums its commands, and members with different local values diverge at the command `addLocalValue`.
 // `deploy` restarts a member, with other code if that is given. `fault` is the error that would fail the simulation.
 
-/** A sum of its commands. The command 0 adds `local` instead, so members with different values of it diverge. */
-const adding = (local: number) => ({ initial: () => 0, apply: (total: number, add: number) => total + (add || local) })
-
 type Cluster = SimulatedReplicas<number, number, number>
-const calm = { seeds: 2, disturbances: false, machine: adding(1) }
+const calm = { seeds: 2, disturbances: false, machine: sumWithLocalValue(1) }
 const engines = [{ engine: 'raft' }, { engine: 'multi-paxos' }] as const
 
 function internalsOf(replicas: Cluster, member: string): Replica {
@@ -33,10 +33,10 @@ async function leaveCBehind(replicas: Cluster): Promise<void> {
 
 /** Afterwards a and b differ, and both have snapshots of their states. */
 async function dispute(replicas: Cluster): Promise<void> {
-  replicas.deploy('b', adding(2))
+  replicas.deploy('b', sumWithLocalValue(2))
   await leaveCBehind(replicas)
 
-  await replicas.replica('b').propose(0)
+  await replicas.replica('b').propose(addLocalValue)
   await replicas.sleep(1500)
 
   for (const member of ['a', 'b']) {
@@ -97,19 +97,18 @@ test.each(engines)(
 
 test.each(engines)('a copy from before the dispute lets its member decide: $engine', async (setting) => {
   await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
-    // The snapshots are taken before the command 0 makes a and b differ. So c applies that command by itself, and its
+    // The snapshots are taken before `addLocalValue` makes a and b differ. So c applies that command by itself, and its
     // agreement with a outvotes b.
-    replicas.deploy('b', adding(2))
+    replicas.deploy('b', sumWithLocalValue(2))
     await leaveCBehind(replicas)
     await replicas.sleep(2000)
-    await replicas.replica('a').propose(0)
+    await replicas.replica('a').propose(addLocalValue)
     await replicas.sleep(2000)
 
     replicas.start('c')
 
-    expect((await replicas.replica('b').closed)?.message).toContain('differs from the majority')
-    // b was meant to stop, so that must not fail the simulation.
-    replicas.fault = undefined
+    const reason = await expectedStop(replicas, 'b')
+    expect(reason?.message).toContain('differs from the majority')
   })
 })
 

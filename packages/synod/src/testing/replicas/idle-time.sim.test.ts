@@ -33,6 +33,7 @@ const machine = collections(
   },
 )
 
+// `replicas.replica()` without a name picks any running member, and `heal()` ends the faults and starts every member.
 test.each([{ ...calm, members: ['a'] }, { ...calm, engine: 'multi-paxos' } as const, { seeds: 2, disturbances: true }])(
   'a weekly timer fires on time for a month: %j',
   async (setting) => {
@@ -47,7 +48,8 @@ test.each([{ ...calm, members: ['a'] }, { ...calm, engine: 'multi-paxos' } as co
       await replicas.heal()
       const delays = await replicas.replica().queries.delays()
       expect(delays).toHaveLength(4)
-      expect(Math.max(...delays)).toBeLessThan(setting.disturbances ? 20_000 : 1000)
+      const delayMaxMs = setting.disturbances ? 20_000 : 1000
+      expect(Math.max(...delays)).toBeLessThan(delayMaxMs)
     })
   },
 )
@@ -61,7 +63,9 @@ test('a scenario can await the event of a distant timer, while one member is dow
     // Wait for the first event, which the last reminder emits.
     for await (const _ of replicas.replica('a').subscribe()) break
 
-    expect(await replicas.replica('a').queries.delays()).toEqual([expect.toSatisfy((delay) => delay < 2000)])
+    const delays = await replicas.replica('a').queries.delays()
+    expect(delays).toHaveLength(1)
+    expect(delays[0]).toBeLessThan(2000)
   })
 })
 

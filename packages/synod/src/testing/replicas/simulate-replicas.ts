@@ -1,6 +1,7 @@
 import { messageOf } from '../../core/index.ts'
 import type { Declares, MachineApi } from '../../machine/index.ts'
-import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
+import type { SimulatedReplicasOptions } from './simulated-replicas-options.ts'
+import { SimulatedReplicas } from './simulated-replicas.ts'
 
 // Every runtime has this function, but the library is compiled without the type declarations of any runtime.
 declare function queueMicrotask(callback: () => void): void

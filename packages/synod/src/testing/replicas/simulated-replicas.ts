@@ -1,4 +1,4 @@
-import { defaultEngine, faultModels, type EngineName } from '../../assembly/names/index.ts'
+import { defaultEngine, faultModels } from '../../assembly/names/index.ts'
 import {
   choose,
   present,
@@ -9,13 +9,12 @@ import {
   type Ports,
   type RandomState,
 } from '../../core/index.ts'
-import { isSame, MachineCode, type EffectOf, type Machine, type StorageMachine } from '../../machine/index.ts'
-import { defaultMemberOptions, writeContact } from '../../member/index.ts'
+import { MachineCode, type Machine, type StorageMachine } from '../../machine/index.ts'
+import { writeContact } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
-import type { Perform } from '../../replicate/leader/effects.ts'
 import type { MachineMember } from '../../replicate/local-member.ts'
 import type { MemberHost } from '../../replicate/member-host.ts'
-import type { MachineApi, SystemLimits } from '../../machine/index.ts'
+import type { MachineApi } from '../../machine/index.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
@@ -24,54 +23,24 @@ import { Disturbances } from './disturbances.ts'
 import { IdleTime } from './idle-time.ts'
 import type { Fault } from './repeatable.ts'
 import { ScenarioClock } from './scenario-clock.ts'
+import type { SimulatedReplicasOptions } from './simulated-replicas-options.ts'
+import {
+  bottleneckLimits,
+  byzantineTiming,
+  crashFaultTiming,
+  quickRetries,
+  slowLinksAndDisks,
+} from './simulated-timing.ts'
+import { throwIfStatesDiffer } from './state-comparison.ts'
 import { strictMachine } from './strict-machine.ts'
-
-/** The state machine and the cluster that `SimulatedReplicas` runs. */
-export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect = never> {
-  /** The state machine to test. It may be of any kind that `replicate` accepts. */
-  readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
-  /** The machine with which the members start, until `upgrade` or `deploy` gives them `machine`. */
-  readonly upgradeFrom?: Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
-  /** Performs the state machine's effects, as in `replicate`. */
-  readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
-  /** As in `replicate`, in simulated milliseconds. */
-  readonly effectTimeout?: number
-  /** As in `replicate`, in simulated milliseconds. */
-  readonly keyRetention?: number
-  /** The consensus engine. Default: `raft`. */
-  readonly engine?: EngineName
-  /** The members' names. Default: a, b and c. PBFT needs at least four. */
-  readonly members?: readonly string[]
-  /** Set this to false to disable random crashes and partitions. Default: true. */
-  readonly disturbances?: boolean
-  /** @internal The members that start with the option `holdUpgrade`, which postpones the switch to a new version. */
-  readonly holding?: ReadonlySet<string>
-  /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
-  readonly limits?: SystemLimits
-}
 
 /** Any state machine that a member can be started with. The public signatures spell this type out. */
 type AnyMachineCode = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
-
-/** The checksum of one member's state. */
-interface MemberDigest {
-  readonly member: NodeId
-  readonly digest: NonNullable<ReturnType<Replica['machine']['digests']['step']>>
-}
 
 /** The simulation starts on 1 January 2030. */
 const epoch = 1_893_456_000_000
 /** How often the simulation checks whether the members have reached the state that it waits for. */
 const pollEveryMs = 20
-/**
- * Slow links and disks, so that most crashes hit commands in flight. Most delays are 1 to 10 ms, and a few much longer.
- */
-const slowLinksAndDisks = {
-  latency: { kind: 'stragglers', min: 1, max: 10, straggle: 100 },
-  syncTime: { kind: 'uniform', min: 1, max: 10 },
-} as const
-/** A short wait (`patience`) before a proposal is repeated, so that retries overlap with their first attempts. */
-const quickRetries = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
 const catchUpMs = 10_000
 /**
@@ -80,15 +49,6 @@ const catchUpMs = 10_000
 const scenarioMsMax = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const microtasksPerEvent = 20
-/** The engine's settings: short timeouts, and messages that fit into the small journal files of a simulation. */
-const crashFaultTiming = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
-/** A Byzantine engine needs longer timeouts. It has more rounds, each as long as the slowest member of a quorum. */
-const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
-/**
- * Each seed makes some members slower still. These limits, in milliseconds, are low because a scenario needs progress
- * throughout. Round trips get no extra delay, since `slowLinksAndDisks` already delays every message.
- */
-const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
 
 /**
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the
@@ -280,6 +240,7 @@ export class SimulatedReplicas<
     if (member !== undefined) this.checkMember(member)
 
     const candidates = member === undefined ? this.defaultCandidates() : [member]
+    // Even a single candidate is drawn. Skipping that draw would change the run of every seed.
     const chosen = candidates[choose(this.stream, candidates.length)] ?? ''
     return present(this.handles.get(chosen), `there is a member ${chosen}`)
   }
@@ -424,28 +385,7 @@ export class SimulatedReplicas<
     while (this.world.now < until && new Set(commandCounts()).size > 1)
       await new Promise<void>((resolve) => this.clock.start('sleep', pollEveryMs, resolve))
 
-    const digests = this.computeDigests()
-    for (const { member, digest } of digests) {
-      const other = digests.find((each) => each.digest.commands === digest.commands && !isSame(each.digest, digest))
-      if (other === undefined) continue
-      throw new Error(
-        `${member} and ${other.member} have different states after command ${digest.commands}: check that ` +
-          '`initial`, `apply` and the migrations depend only on their arguments',
-      )
-    }
-  }
-
-  /** Computes a checksum of the state of each running member that has applied a command. */
-  private computeDigests(): MemberDigest[] {
-    return this.runningReplicas().flatMap(([member, { machine }]) => {
-      if (machine.state.commands === 0) return []
-
-      // The argument is the log index with which the checksum is labeled. It does not matter here.
-      machine.digests.begin(0)
-      let digest = machine.digests.step()
-      while (digest === undefined) digest = machine.digests.step()
-      return { member, digest }
-    })
+    throwIfStatesDiffer(this.runningReplicas())
   }
 
   /**

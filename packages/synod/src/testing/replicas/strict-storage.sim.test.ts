@@ -5,6 +5,7 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // Goal: a user's own storage runs in the simulation, and its mistakes are found at once. Method: a sum that is changed
 // in place, with one mistake at a time.
 
+/** A correct storage. `apply` changes the sum before it rejects a negative command, so that needs a rollback. */
 class Sum implements Storage<{ readonly sum: number }, number, number, string> {
   readonly state = { sum: 0 }
   protected committed = 0

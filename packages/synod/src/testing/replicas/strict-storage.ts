@@ -32,7 +32,7 @@ export function strictStorageMachine(
   spendTime: () => void,
 ): AnyStorageMachine {
   return {
-    // Everything but `open` is passed on to the original machine.
+    // Everything but `open` is passed on to the original machine. The spreads add a member only if the original has it.
     ...('handlers' in machine && { handlers: machine.handlers }),
     versions: machine.versions,
     keepsAllMigrations: machine.keepsAllMigrations === true,

@@ -1,0 +1,85 @@
+import { expect, test } from 'vitest'
+import { ReplicatedStore } from '../index.ts'
+import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
+import { compact, put, remove, txn } from '../../../test/fixtures/store/text-requests.ts'
+import {
+  catchUpAndExpectAllEvents,
+  RecordingReader,
+  WatchedMember,
+  watchRequest,
+} from '../../../test/fixtures/store/watched-member.ts'
+import { Watches } from './watches.ts'
+
+// A revision with very many changes is read from the history in several steps, but is delivered in one batch or not at
+// all. `watches.work()` does one step, and returns true if more remains.
+
+/** A watch has started to read a revision that deleted 20,000 keys, which takes more than two steps. */
+function inLargeRevision(): { member: WatchedMember; reader: RecordingReader } {
+  const member = new WatchedMember()
+  for (let i = 10_000; i < 30_000; i++) member.apply(put(`1${i}`))
+  member.apply(remove('1', '2'))
+  const reader = member.watch('1', { rangeEnd: '2', from: member.store.revision })
+
+  const hasMoreWork = member.watches.work()
+  expect(hasMoreWork).toBe(true)
+  expect(reader.batches, 'after one step').toEqual([])
+  member.watches.work()
+  expect(reader.batches, 'after two steps').toEqual([])
+  return { member, reader }
+}
+
+test('a large revision is read in steps and delivered at once', () => {
+  const { member, reader } = inLargeRevision()
+  catchUpAndExpectAllEvents(member)
+  expect(reader.batches).toEqual([20_000])
+})
+
+test.each<[string, (member: WatchedMember) => void]>([
+  ['another watch begins', (member) => member.watch('1', { rangeEnd: '2', from: member.store.revision })],
+  ['a snapshot arrives', (member) => member.reconnect({ bySnapshot: true })],
+  ['its reader pauses', (member) => member.pauseReader(0)],
+  ['a key changes', (member) => member.apply(put('1'))],
+  ['the store is compacted', (member) => member.apply(compact(member.store.revision))],
+])('no event is lost if %s in the middle of a large revision', (_, happen) => {
+  const { member, reader } = inLargeRevision()
+
+  happen(member)
+  member.deliverAll()
+
+  catchUpAndExpectAllEvents(member)
+  expect(reader.oldest, 'the watch has not ended because of a compaction').toBeUndefined()
+  expect(member.store.log.pinned, 'the watch no longer keeps history from being freed').toBe(false)
+})
+
+// One revision deletes 3,000 keys and puts one, and the store is compacted at that revision. `pages` is how much
+// history is then reclaimed. Only an upgraded store writes snapshots in the new format, which keeps that revision.
+test.for([
+  { state: 'not reclaimed', pages: 0, events: 3001 },
+  { state: 'reclaimed in part', pages: 4, events: 3001 },
+  { state: 'reclaimed', pages: 99, events: 3001 },
+  { state: 'read from a snapshot', pages: 99, isRestored: true, isUpgraded: true, events: 3001 },
+  { state: 'read from a snapshot in the old format', pages: 0, isRestored: true, events: 0 },
+])(
+  'a compacted revision that is $state is delivered completely or not at all',
+  ({ pages, isRestored, isUpgraded, events }) => {
+    const { store } = new ReplicatedStore()
+    if (isUpgraded === true) store.apply({ type: 'upgrade' })
+    for (let i = 0; i < 3000; i++) store.apply(put(`a${i}`))
+    store.apply(txn([remove('a', 'b'), put('b')]))
+    const { revision } = store
+    store.apply(compact(revision))
+    store.reclaim(pages)
+
+    const watched = isRestored === true ? restored(snapshotOf(store)) : store
+    // The callback would schedule `work`, but the test calls that itself.
+    const watches = new Watches(watched, () => {})
+    const reader = new RecordingReader()
+    watches.add(watchRequest('a', { rangeEnd: 'c', from: revision }), reader)
+
+    while (watches.work()) continue
+
+    expect(reader.received).toHaveLength(events)
+    // A watch that cannot be served ends, and reports the oldest revision that can be watched.
+    expect(reader.oldest).toBe(events > 0 ? undefined : revision + 1)
+  },
+)

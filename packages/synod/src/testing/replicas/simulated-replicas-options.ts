@@ -1,0 +1,28 @@
+import type { EngineName } from '../../assembly/names/index.ts'
+import type { EffectOf, Machine, StorageMachine } from '../../machine/index.ts'
+import type { Perform } from '../../replicate/leader/effects.ts'
+import type { SystemLimits } from '../../machine/index.ts'
+
+/** The state machine and the cluster that `SimulatedReplicas` runs. */
+export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect = never> {
+  /** The state machine to test. It may be of any kind that `replicate` accepts. */
+  readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
+  /** The machine with which the members start, until `upgrade` or `deploy` gives them `machine`. */
+  readonly upgradeFrom?: Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
+  /** Performs the state machine's effects, as in `replicate`. */
+  readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
+  /** As in `replicate`, in simulated milliseconds. */
+  readonly effectTimeout?: number
+  /** As in `replicate`, in simulated milliseconds. */
+  readonly keyRetention?: number
+  /** The consensus engine. Default: `raft`. */
+  readonly engine?: EngineName
+  /** The members' names. Default: a, b and c. PBFT needs at least four. */
+  readonly members?: readonly string[]
+  /** Set this to false to disable random crashes and partitions. Default: true. */
+  readonly disturbances?: boolean
+  /** @internal The members that start with the option `holdUpgrade`, which postpones the switch to a new version. */
+  readonly holding?: ReadonlySet<string>
+  /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
+  readonly limits?: SystemLimits
+}

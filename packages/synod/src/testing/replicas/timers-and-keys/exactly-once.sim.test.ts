@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import { jobMachine, retryUntilOutcome, settings } from '../../../../test/fixtures/replicate/timer-machines.ts'
+import { Unknown } from '../../../core/index.ts'
+import { simulateReplicas } from '../simulate-replicas.ts'
+
+// Commands, timers and subscriptions keep their promises through crashes, partitions and snapshots.
+//
+// In `jobMachine`, the command `add` emits "added <id>". With a delay, it also schedules a timer that emits "ran <id>".
+// Its outcome contains the time, so a second execution would have a different one. `replicas.replica()` is a random
+// member, and `heal()` ends the random faults.
+
+test.each(settings)('each command, timer and event happens once despite faults: $engine', async (setting) => {
+  await simulateReplicas({ machine: jobMachine, ...setting }, async (replicas) => {
+    const hasTimers = setting.engine !== 'pbft'
+    const retried = async <Result>(call: () => Promise<Result>): Promise<Result> => retryUntilOutcome(replicas, call)
+
+    // With PBFT, a member cannot verify that an outcome from a snapshot belongs to the client's command.
+    const unverified = Symbol('unverified')
+    const tolerateUnverified = (error: unknown): symbol => {
+      if (setting.engine === 'pbft' && error instanceof Unknown && error.detail.code === 'forgotten') return unverified
+      throw error
+    }
+
+    const ids = Array.from({ length: 20 }, (_, id) => id)
+    // The machine rejects an ID that ends in 7, and then emits nothing.
+    const expected = ids
+      .filter((id) => id % 10 !== 7)
+      .flatMap((id) => (hasTimers ? [`added ${id}`, `ran ${id}`] : `added ${id}`))
+
+    // The subscriber reconnects to a random member after every sixth event.
+    const first = await retried(async () => replicas.replica().read((_, { position }) => position))
+    const seen: { position: string; event: string }[] = []
+    const listen = async (): Promise<void> => {
+      const after = seen.at(-1)?.position ?? first
+      for await (const item of replicas.replica().subscribe({ after })) {
+        seen.push(item)
+        if (seen.length % 6 === 0) break
+      }
+    }
+    const follow = async (): Promise<void> => {
+      while (seen.length < expected.length) await retried(listen)
+    }
+
+    // Each job is added twice at once, under one key or one client sequence number. Both calls must have one outcome.
+    const addTwice = async (id: number): Promise<void> => {
+      await replicas.sleep(100 * id)
+      const job = hasTimers ? { id, delay: replicas.choose(1500) } : { id }
+      // With `lowest` and `since` at 0, the client still waits for all its calls, and began with the cluster.
+      const options = id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
+      const propose = async () => replicas.replica().propose(['add', job], options).catch(tolerateUnverified)
+      const add = async () => retried(propose).catch(String)
+      const outcomes = await Promise.all([add(), add()])
+      const distinctOutcomes = new Set(outcomes.filter((outcome) => outcome !== unverified))
+      expect(distinctOutcomes.size).toBeLessThanOrEqual(1)
+    }
+
+    await Promise.all([follow(), ...ids.map(addTwice)])
+    await replicas.heal()
+    await replicas.sleep(300)
+
+    // The subscriber has seen each event once, in the order of the positions, and up to the last one.
+    expect(seen.map(({ event }) => event).toSorted()).toEqual(expected.toSorted())
+    expect(seen.toSorted((a, b) => (a.position < b.position ? -1 : 1))).toEqual(seen)
+    expect(await replicas.replica().read((_, { position }) => position)).toBe(seen.at(-1)?.position)
+  })
+})
