@@ -1,5 +1,6 @@
 import { ConnectionError } from '../../../packages/synod/src/grpc/http2/frames.ts'
-import { HeaderDecoder, HeaderEncoder } from '../../../packages/synod/src/grpc/http2/hpack.ts'
+import { HeaderDecoder } from '../../../packages/synod/src/grpc/http2/hpack-decoder.ts'
+import { HeaderEncoder } from '../../../packages/synod/src/grpc/http2/hpack-encoder.ts'
 import { HeadReader } from '../../../packages/synod/src/grpc/server/request.ts'
 import { Routes } from '../../../packages/synod/src/grpc/server/routes.ts'
 import { joined, mutate, type Draw } from '../draw.ts'

@@ -30,7 +30,8 @@ export type { Change, Model, ModelProperty, ModelRenaming, ModelState, Take } fr
 export type { Happening, Scene, SceneNode } from '../explorer/scene.ts'
 export { replay, type Finding, type Start, type Step } from '../explorer/search/path.ts'
 export { randomWalk, type WalkOptions } from '../explorer/search/random-walk.ts'
-export { search, type SearchOptions, type SearchReport } from '../explorer/search/search.ts'
+export type { SearchOptions, SearchReport } from '../explorer/search/search-run.ts'
+export { search } from '../explorer/search/search.ts'
 export { searchWithSleepSets, type SleepOptions } from '../explorer/search/sleep-sets.ts'
 export type { Property, Space } from '../explorer/space.ts'
 

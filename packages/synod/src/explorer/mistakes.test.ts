@@ -3,7 +3,8 @@ import type { Environment } from '../core/index.ts'
 import { ActorSpace } from './actors/actor-space.ts'
 import { ModelSpace } from './model-space.ts'
 import { randomWalk } from './search/random-walk.ts'
-import { search, type SearchReport } from './search/search.ts'
+import type { SearchReport } from './search/search-run.ts'
+import { search } from './search/search.ts'
 import { searchWithSleepSets } from './search/sleep-sets.ts'
 
 // JavaScript users have no type check. So the model checker must refuse a mistake in its options, instead of passing a

@@ -1,3 +1,5 @@
+// The values of gRPC's own headers and trailers: status codes, status messages, timeouts, and a call's metadata.
+
 /** The gRPC status codes that this implementation produces itself. Handlers may also use the others. */
 export const Code = {
   ok: 0,
@@ -22,8 +24,7 @@ const tilde = 0x7e
 
 /** Encodes `grpc-message` as UTF-8, with %XX for the percent sign and every byte that is not printable ASCII. */
 export function encodeMessage(message: string): string {
-  // The class has two ranges, from the space to `$` and from `&` to the tilde: printable ASCII without the percent
-  // sign.
+  // The two ranges, from the space to `$` and from `&` to the tilde, are printable ASCII without the percent sign.
   const needsNoEscapes = /^[ -$&-~]*$/.test(message)
   if (needsNoEscapes) return message
 

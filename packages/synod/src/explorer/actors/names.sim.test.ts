@@ -3,7 +3,8 @@ import { election } from '../../../test/fixtures/explorer/election.ts'
 import { ActorSpace } from './actor-space.ts'
 import { NamesMatter } from './names.ts'
 import { paxosRegister } from '../models/register/paxos-register.ts'
-import { search, type SearchReport } from '../search/search.ts'
+import type { SearchReport } from '../search/search-run.ts'
+import { search } from '../search/search.ts'
 import type { Space } from '../space.ts'
 
 // Goal: symmetry reduction, which merges states that differ only in node names, hides no finding, and is refused where

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Environment, NodeId, Protocol } from '../../core/index.ts'
-import { search, type SearchReport } from '../search/search.ts'
+import type { SearchReport } from '../search/search-run.ts'
+import { search } from '../search/search.ts'
 import { ActorSpace } from './actor-space.ts'
 import { NamesMatter } from './names.ts'
 import type { System } from './system.ts'

@@ -3,7 +3,7 @@
 
 import { present } from '../../core/index.ts'
 import { ActorSpace } from '../actors/actor-space.ts'
-import type { SearchOptions } from '../search/search.ts'
+import type { SearchOptions } from '../search/search-run.ts'
 import type { Space } from '../space.ts'
 import type { Chosen } from '../explorable.ts'
 import { catalogue } from './catalogue.ts'

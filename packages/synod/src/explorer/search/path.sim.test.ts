@@ -58,7 +58,7 @@ test('a path that is found under symmetry reduction uses consistent node names',
       {
         kind: 'always',
         name: 'no process is three behind',
-        broken: ({ processes: [a = 0, b = 0] }) => (a + b === 3 && a * b === 0 ? `${a} and ${b}` : undefined),
+        broken: ({ processes: [a = 0, b = 0] }) => (Math.abs(a - b) === 3 ? `${a} and ${b}` : undefined),
       },
     ],
     // The two processes are interchangeable. This renaming exchanges their numbers, and leaves all values alone.
@@ -72,5 +72,8 @@ test('a path that is found under symmetry reduction uses consistent node names',
   const events = new Set(finding?.path.map(({ event }) => event))
   expect(events.size).toBe(1)
   expect(replay(space, 0, finding?.path ?? []).at).toBe(undefined)
-  expect(finding?.path.at(-1)?.state).toContain(finding?.text === '0 and 3' ? '[0,3]' : '[3,0]')
+
+  // Either process may be the one that is ahead, but the finding's text and the last state must agree on it.
+  const countsInText = finding?.text === '0 and 3' ? '[0,3]' : '[3,0]'
+  expect(finding?.path.at(-1)?.state).toContain(countsInText)
 })

@@ -6,8 +6,9 @@ import type { Space } from '../space.ts'
 import { unchecked } from './liveness.ts'
 import { initials, startAt, stepTo, widened, type Finding, type Step } from './path.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
-import { Decided, finding, runToEnd } from './search.ts'
-import type { Searching, SearchOptions, SearchReport } from './search.ts'
+import { Decided, describeFinding } from './decided.ts'
+import { runToEnd } from './search-run.ts'
+import type { Searching, SearchOptions, SearchReport } from './search-run.ts'
 
 /** Options for `randomWalk`. */
 export interface WalkOptions extends Pick<SearchOptions, 'maxStates'> {
@@ -149,5 +150,5 @@ function describeWalk(space: Space, property: number, start: number, choices: re
     steps.push(step.described)
     state = step.next
   }
-  return finding(space, property, { start: begin.described, steps, state: widened(space, state) })
+  return describeFinding(space, property, { start: begin.described, steps, state: widened(space, state) })
 }

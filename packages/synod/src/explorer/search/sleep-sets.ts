@@ -8,14 +8,18 @@ import { unchecked } from './liveness.ts'
 import { pathTo } from './path.ts'
 import { Pending } from './pending.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
-import { statesPerProgress, Decided, finding, runToEnd } from './search.ts'
-import type { Searching, SearchOptions, SearchReport } from './search.ts'
+import { Decided, describeFinding } from './decided.ts'
+import { runToEnd, statesPerProgress } from './search-run.ts'
+import type { Searching, SearchOptions, SearchReport } from './search-run.ts'
 
 /** A sorted list of event IDs. */
 type Events = readonly number[]
 
 /** Takes the place of the set of woken events in a state's first visit, which tries all events that do not sleep. */
 const firstVisit = -1
+
+/** Stands for the previous event while a state's first one is being followed. Real event IDs are not negative. */
+const noEvent = -1
 
 /** Why a search has stopped following events. A `limit` is `maxStates`, or the caller's request to stop. */
 type Cutoff = 'memory' | 'limit'
@@ -125,7 +129,7 @@ class SleepSearch {
     }
 
     const findings = decided.decisions.map(({ property, stateIndex }) =>
-      finding(space, property, pathTo(space, stateIndex, parents, known)),
+      describeFinding(space, property, pathTo(space, stateIndex, parents, known)),
     )
     return {
       states: known.size,
@@ -147,7 +151,7 @@ class SleepSearch {
   private expand(state: Int32Array, index: number, sleeping: Events, woken: Events | undefined): void {
     const tried: number[] = []
     let successorCount = 0
-    let lastEvent = -1
+    let lastEvent = noEvent
     let successorSleepSetId = 0
 
     this.space.successors(state, (next, event) => {
@@ -158,7 +162,7 @@ class SleepSearch {
       // An event with a random choice has several successors, which arrive one after the other. They all get the same
       // sleep set: the events that commute with this one, among those that sleep here or have been tried here already.
       if (event !== lastEvent) {
-        if (lastEvent >= 0) tried.push(lastEvent)
+        if (lastEvent !== noEvent) tried.push(lastEvent)
         lastEvent = event
         const commuting = [...sleeping, ...tried].filter((other) => this.independence.commute(other, event, state))
         successorSleepSetId = this.idOf(commuting.toSorted((a, b) => a - b))

@@ -4,7 +4,7 @@ import { startTimeout } from '../../platform/index.ts'
 import { Counts } from '../counters.ts'
 import { Connection, receiveStreamWindow, type ConnectionLimits } from '../http2/connection.ts'
 import { ErrorCode, maxStreamId, preface, Setting } from '../http2/frames.ts'
-import type { HeaderList } from '../http2/hpack.ts'
+import type { HeaderList } from '../http2/hpack-decoder.ts'
 import { describeNonHttp2Answer } from '../http2/non-http2-peer.ts'
 import { connectSocket, type ChannelTls } from './connect-socket.ts'
 import { GrpcError, OutgoingCall, type CallOptions, type UnaryOptions } from './outgoing.ts'
@@ -14,41 +14,12 @@ import {
   type ClientStreamHandler,
   type OutgoingStreamOwner,
 } from './outgoing-stream.ts'
-import { checkMetadata, Code, codeOfHttpStatus, decodeMessage, encodeTimeout } from '../status.ts'
+import { RequestHeaders } from './request-headers.ts'
+import { checkMetadata, Code, codeOfHttpStatus, decodeMessage } from '../status.ts'
 import { WriteScheduler } from '../http2/write-scheduler.ts'
+import type { ChannelOptions, GrpcChannel } from './channel.ts'
 
 export type { ChannelTls }
-
-/** Options for `connect`. */
-export interface ChannelOptions {
-  /** Enables TLS. By default, the channel uses plaintext. */
-  readonly tls?: ChannelTls | undefined
-  readonly log?: Logger
-  /** The maximum size of a response message in bytes. Defaults to 256 MiB. */
-  readonly messageBytesMax?: number
-  /** If true, the socket does not keep the process alive. A call then keeps it alive only if it has a timeout. */
-  readonly unref?: boolean
-}
-
-/** One connection to a gRPC server, shared by all calls. It does not reconnect: if it is lost, call `connect` again. */
-export interface GrpcChannel {
-  /**
-   * Makes a unary call to `path`, such as `/package.Service/Method`. Resolves with the response message, or rejects
-   * with a `GrpcError`. The request is copied, so its buffer can be reused immediately.
-   */
-  unary(path: string, message: Uint8Array, options?: UnaryOptions): Promise<Uint8Array>
-  /**
-   * Resolves when a call would be sent immediately, because the server has sent its settings and accepts another call.
-   * Rejects with a `GrpcError` if the connection fails or is closed first.
-   */
-  ready(): Promise<void>
-  /** Starts a streaming call. The handler is never called before this method has returned. */
-  stream(path: string, handler: ClientStreamHandler, options?: CallOptions): ClientStream
-  /** Closes the connection. Calls in flight fail with `Code.cancelled`. */
-  close(): void
-  /** Whether the channel no longer accepts calls. */
-  readonly closed: boolean
-}
 
 /** Opens a channel to a gRPC server. It connects in the background, and queues calls until it is ready. */
 export function connect(host: string, port: number, options: ChannelOptions = {}): GrpcChannel {
@@ -98,17 +69,6 @@ interface QueuedCall {
 }
 
 /**
- * The encoded request headers for one method path, without timeout and metadata.
- *
- * HTTP/2's header compression (HPACK) replaces repeated headers by references to a table that changes over time. The
- * encoder counts those changes in its `generation`, so a block can be reused only while that number stays the same.
- */
-interface CachedHeaders {
-  readonly block: readonly number[]
-  readonly generation: number
-}
-
-/**
  * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`.
  *
  * Every call, whether unary or streaming, travels on an HTTP/2 stream of its own. So `streams` and the stream IDs are
@@ -123,14 +83,15 @@ interface CachedHeaders {
  * - `sender`: writes headers and messages, as far as flow control allows. They leave at the next `flush`.
  * - `hasPeerSettings`: whether the server's first SETTINGS frame has arrived, which completes the handshake.
  * - `ended`: whether the connection is closed.
+ *
+ * The `undefined` in `Connection<Call, undefined>` says that a client caches no parsed form of a header list.
  */
 class ClientConnection extends Connection<Call, undefined> implements GrpcChannel, OutgoingStreamOwner {
   /** The server's `host:port`. */
   private readonly authority: string
   private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
-  /** The encoded request headers for each method path. */
-  private readonly headerCache = new Map<string, CachedHeaders>()
+  private readonly requestHeaders: RequestHeaders
   private readonly queue = new Map<Call, QueuedCall>()
   /** Streaming calls whose handlers will be told at the next flush that they may send again. */
   private writableStreams: OutgoingStream[] = []
@@ -149,6 +110,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     this.authority = authority
     this.messageBytesMax = options.messageBytesMax ?? defaultMessageBytesMax
     this.scheme = options.tls === undefined ? 'http' : 'https'
+    this.requestHeaders = new RequestHeaders(this.encoder, this.scheme, authority)
 
     socket.on('connect', () => {
       this.isTcpConnected = true
@@ -261,7 +223,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     call.receiveWindow = receiveStreamWindow
     this.streams.set(call.id, call)
 
-    this.sender.headers(call.id, noFlags, this.requestHeadersOf(path, options))
+    this.sender.headers(call.id, noFlags, this.requestHeaders.encode(path, options))
     this.sender.message(call, message)
     this.scheduleFlush()
   }
@@ -271,7 +233,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
 
-    this.sender.headers(id, noFlags, this.requestHeadersOf(path, options))
+    this.sender.headers(id, noFlags, this.requestHeaders.encode(path, options))
     stream.begin(id, this.sender.initialStreamWindow)
     this.scheduleFlush()
   }
@@ -290,37 +252,6 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
       this.failQueuedCalls(Code.unavailable)
     }
     return id
-  }
-
-  /** Returns a request's header block. Only the timeout and the metadata are encoded for each call. */
-  private requestHeadersOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
-    const cached = this.headerCache.get(path)
-    const block = cached?.generation === this.encoder.generation ? cached.block : this.encodeHeaders(path)
-    if (timeout === undefined && metadata === undefined) return block
-
-    const extendedBlock = [...block]
-    // The timeout differs from call to call, so it is not added to the compression table, as `indexed` would do.
-    if (timeout !== undefined) this.encoder.literal(extendedBlock, 'grpc-timeout', encodeTimeout(timeout))
-    for (const [name, value] of Object.entries(metadata ?? {})) this.encoder.indexed(extendedBlock, name, value)
-    return extendedBlock
-  }
-
-  /** Encodes the headers that are the same for every call to `path`, and caches them if they can be reused. */
-  private encodeHeaders(path: string): readonly number[] {
-    const block: number[] = []
-    const { generation } = this.encoder
-
-    this.encoder.begin(block)
-    this.encoder.indexed(block, ':method', 'POST')
-    this.encoder.indexed(block, ':scheme', this.scheme)
-    this.encoder.indexed(block, ':path', path)
-    this.encoder.indexed(block, ':authority', this.authority)
-    this.encoder.indexed(block, 'te', 'trailers')
-    this.encoder.indexed(block, 'content-type', 'application/grpc')
-
-    // If encoding has added entries to the table, the block contains those additions, and must not be sent again.
-    if (this.encoder.generation === generation) this.headerCache.set(path, { block, generation })
-    return block
   }
 
   private expire(call: Call): void {

@@ -1,6 +1,8 @@
-import { framed, type Sender } from '../http2/flow.ts'
+import type { Sender } from '../http2/flow.ts'
+import { framed } from '../http2/stream.ts'
 import { Flag, FrameType } from '../http2/frames.ts'
-import { MessageStream, type MessageFault } from '../messages.ts'
+import { MessageStream } from '../message-stream.ts'
+import type { MessageFault } from '../messages.ts'
 import { GrpcError } from './outgoing.ts'
 import { Code } from '../status.ts'
 

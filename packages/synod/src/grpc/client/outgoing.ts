@@ -1,4 +1,4 @@
-import { messagePrefixLength, Stream } from '../http2/flow.ts'
+import { messagePrefixLength, Stream } from '../http2/stream.ts'
 import { Flag } from '../http2/frames.ts'
 import { Code } from '../status.ts'
 

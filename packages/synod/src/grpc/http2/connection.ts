@@ -18,9 +18,11 @@ import {
   type Settings,
 } from './control-frames.ts'
 import { FrameKind, FrameRateLimit, type FrameRates } from './frame-rate-limit.ts'
-import type { Counts, LimitName } from '../counters.ts'
+import type { Counts } from '../counters.ts'
+import type { LimitName } from '../limit-names.ts'
 import { FrameProgress } from './frame-progress.ts'
-import { Sender, type Stream } from './flow.ts'
+import { Sender } from './flow.ts'
+import type { Stream } from './stream.ts'
 import {
   checkDependency,
   ConnectionError,
@@ -36,7 +38,8 @@ import {
 } from './frames.ts'
 import { FrameReader, type FrameSink } from './frame-reader.ts'
 import { HeaderBlock } from './header-block.ts'
-import { HeaderDecoder, HeaderEncoder, type HeaderList } from './hpack.ts'
+import { HeaderDecoder, type HeaderList } from './hpack-decoder.ts'
+import { HeaderEncoder } from './hpack-encoder.ts'
 import { RecentlyClosedStreams } from './recently-closed-streams.ts'
 import { Output } from './output.ts'
 import { applySetting } from './settings.ts'
@@ -159,6 +162,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     })
   }
 
+  // What the subclass implements
+
   /** Receives a header list, which either opens a stream or holds its trailers. */
   protected abstract onHeaders(streamId: number, list: HeaderList<Meaning>, endStream: boolean): void
   /** Receives the payload `bytes[from, to)` of an open stream's DATA frame. The bytes are reused after the call. */
@@ -185,6 +190,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   protected abstract onLost(): void
   /** The highest ID of a stream that the peer opened and this side has acted on. */
   protected abstract get lastStreamId(): number
+
+  // Output
 
   /** Sends this side's SETTINGS. No setting enlarges the connection's window, so a WINDOW_UPDATE follows for that. */
   protected sendSettings(settings: Settings): void {
@@ -265,6 +272,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     })
     this.socket.destroy()
   }
+
+  // Input
 
   /** Receives the next bytes from the peer, which may be split anywhere. */
   receive(chunk: Buffer): void {
@@ -525,6 +534,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       throw new ConnectionError(ErrorCode.frameSizeError, `SETTINGS of ${to - from} bytes`)
     for (let at = from; at < to; at += settingLength) {
       this.countFrame(FrameKind.setting)
+      // A setting is an ID of two bytes and a value of four.
       const id = ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0)
       const value = readUint32(bytes, at + 2)
       const wasApplied = applySetting(id, value, this.encoder, this.sender, this.streams)
@@ -542,6 +552,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (to - from < goawayHeadLength)
       throw new ConnectionError(ErrorCode.frameSizeError, `GOAWAY of ${to - from} bytes`)
 
+    // The payload is the last stream ID (4 bytes), an error code (4), and the reason.
     const lastStreamId = readUint31(bytes, from)
     const code = readUint32(bytes, from + 4)
     const reasonAt = from + goawayHeadLength
@@ -564,6 +575,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (stream === undefined) this.sendRstStream(streamId, ErrorCode.frameSizeError)
     else this.failStream(stream, ErrorCode.frameSizeError)
   }
+
+  // Errors, limits and closing
 
   /**
    * Handles a stream error: the stream ends, but the connection continues. This counts as a reset, because a peer can

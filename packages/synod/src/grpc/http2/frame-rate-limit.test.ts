@@ -5,7 +5,10 @@ import { defaultLimits } from '../limits.ts'
 // A peer may send only a limited number of control frames in each period of one second. Every response that it gets
 // raises that limit. All times are in milliseconds.
 
-/** Sends control frames at the time `now` until the limit is exceeded, and returns how many were accepted. */
+/**
+ * Sends control frames at the time `now` until the limit is exceeded, and returns how many were accepted. `sentBytes`
+ * is the total size of the long responses that the peer has been sent.
+ */
 function countAccepted(limit: FrameRateLimit, now: number, sentBytes = 0): number {
   let count = 0
   expect(() => {

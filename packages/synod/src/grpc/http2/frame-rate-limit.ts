@@ -1,4 +1,4 @@
-import type { LimitName } from '../counters.ts'
+import type { LimitName } from '../limit-names.ts'
 import { ConnectionError, ErrorCode } from './frames.ts'
 
 const periodMs = 1000
@@ -69,6 +69,7 @@ export class FrameRateLimit {
 
   constructor(rates: FrameRates, now: number) {
     this.periodStart = now
+    // In the order of `FrameKind`.
     this.baseLimits = [
       rates.resetsPerSecondMax,
       rates.pingsPerSecondMax,

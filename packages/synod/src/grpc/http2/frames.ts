@@ -1,4 +1,4 @@
-import type { LimitName } from '../counters.ts'
+import type { LimitName } from '../limit-names.ts'
 
 // HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC, and helpers for reading and checking frames.
 

@@ -1,6 +1,7 @@
-import type { Sender, Stream } from './flow.ts'
+import type { Sender } from './flow.ts'
+import type { Stream } from './stream.ts'
 import { ConnectionError, defaultMaxFrameSize, ErrorCode, maxWindow, protocolError, Setting } from './frames.ts'
-import type { HeaderEncoder } from './hpack.ts'
+import type { HeaderEncoder } from './hpack-encoder.ts'
 
 /** The highest maximum frame size that a peer may announce, because a frame's length has 24 bits. */
 const largestFrameSize = 0xff_ffff

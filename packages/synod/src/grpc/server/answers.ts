@@ -1,6 +1,6 @@
 import type { Sender } from '../http2/flow.ts'
 import { defaultMaxFrameSize, Flag, frameHeaderLength, FrameType } from '../http2/frames.ts'
-import type { HeaderEncoder } from '../http2/hpack.ts'
+import type { HeaderEncoder } from '../http2/hpack-encoder.ts'
 import { checkMetadata, encodeMessage } from '../status.ts'
 
 /** No encoder ever has this generation, so a frame that is cached under it is encoded again the next time. */

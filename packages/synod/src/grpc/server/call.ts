@@ -1,5 +1,5 @@
 import { tenthsOf } from '../counters.ts'
-import { messagePrefixLength, Stream } from '../http2/flow.ts'
+import { messagePrefixLength, Stream } from '../http2/stream.ts'
 import { defaultWindow } from '../http2/frames.ts'
 import type { Unary } from './handler.ts'
 import { needsReservation, type MemoryClaim } from './memory-budget.ts'

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Field, type HeaderList } from '../http2/hpack.ts'
+import type { HeaderList } from '../http2/hpack-decoder.ts'
+import { Field } from '../http2/hpack-tables.ts'
 import { HeadReader } from './request.ts'
 import { Routes } from './routes.ts'
 

@@ -1,7 +1,8 @@
 import { tenthsOf } from '../counters.ts'
 import type { Streaming, StreamHandler } from './handler.ts'
 import type { MemoryClaim } from './memory-budget.ts'
-import { MessageStream, type MessageFault } from '../messages.ts'
+import { MessageStream } from '../message-stream.ts'
+import type { MessageFault } from '../messages.ts'
 import type { RequestHead } from './request.ts'
 import { Code } from '../status.ts'
 
