@@ -7,7 +7,9 @@ import { filesOf } from './tidy.ts'
 // exercises and the simulator's introductions, `raft` is the name of a topic, and selects no engine.
 
 const quotedName = /['"](?:raft|multi-paxos|pbft)['"]/
-const namesTopics = /\/exercise\/|\/simulate\/introductions\.ts$/
+/** The paths of the files in which `raft` is a topic. */
+const topicFiles = /\/exercise\/|\/simulate\/introductions\.ts$/
+/** A line that only sets a name, such as `name: 'pbft',` or `const defaultEngine = 'raft'`. */
 const namesSomething = /(?:\bname:|\bprotocol:|\bpicture:|\bdefault\w+ =) '[\w-]+',?$/
 
 function usesEngineName(line: string): boolean {
@@ -18,7 +20,7 @@ function usesEngineName(line: string): boolean {
 test('no source outside the engine descriptions depends on the name of an engine', () => {
   const sources = filesOf(join(import.meta.dirname, '..')).filter(
     ({ path }) =>
-      /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !path.includes('.test.') && !namesTopics.test(path),
+      /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !path.includes('.test.') && !topicFiles.test(path),
   )
   expect(sources.map(({ path }) => path)).toContain('packages/server/src/config/resolve-config.ts')
 

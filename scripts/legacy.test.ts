@@ -2,9 +2,13 @@ import { join, posix } from 'node:path'
 import { expect, test } from 'vitest'
 import { filesOf, type SourceFile } from './tidy.ts'
 
-// Goal: compatibility stays in api/legacy. Method: read the imports and the deprecation tags of all other source files.
+// Goal: code that only keeps released APIs working stays in api/legacy. Method: read the imports and the deprecation
+// tags of all other source files.
 
-/** The deprecated members that no adapter can add. */
+/**
+ * A deprecated field or method normally lives in an adapter: a subclass in api/legacy that an entry point exports in
+ * place of the current class. No adapter can add the members below, for the reasons given.
+ */
 const exceptions = [
   // The simulator creates these objects itself, and passes them to a user's subject.
   'synod/src/core/ports.ts: estrange',
@@ -33,23 +37,27 @@ const sources = filesOf(join(import.meta.dirname, '..', 'packages')).filter(
   ({ path }) => /^\w+\/src\/.*\.tsx?$/.test(path) && !/\/api\/legacy\/|\.test\./.test(path),
 )
 
+/** Lists the deprecated declarations of a file, as `path: name`. */
 function deprecatedIn({ path, text }: SourceFile): string[] {
+  // After the tag, skip the rest of the comment and modifiers such as `readonly`, and capture the name.
   const names = text.matchAll(/@deprecated[^]*?\*\/\s*(?:\w+ (?=\w))*(\w*)/g)
   return Array.from(names, ([, name]) => `${path}: ${name}`)
 }
 
-/** An entry point loads its adapters, so importing one counts too. */
+/** Lists the imports of a file that load legacy code. An entry point loads its adapters, so importing one counts too. */
 function legacyImportsIn({ path, text }: SourceFile): string[] {
-  if (/^\w+\/src\/api\/[^/]+$/.test(path)) return []
+  const isEntryPoint = /^\w+\/src\/api\/[^/]+$/.test(path)
+  if (isEntryPoint) return []
 
+  // Matches `… from 'x'`, `import 'x'` and `import('x')`.
   const imports = text.matchAll(/(?:^(?:import|export|\}).* from |^import |\bimport\()'([^']+)'/gm)
   const specifiers = Array.from(imports, ([, from = '']) => from)
-  const isEntryPoint = (from: string): boolean =>
+  const leadsIntoApiFolder = (from: string): boolean =>
     from.startsWith('.')
       ? posix.join(path, '..', from).includes('/src/api/')
       : /^synod(\/[\w-]+)?$|\/internal\/api\b|^@synod\/client\/(cluster|messages)$/.test(from)
 
-  return specifiers.filter(isEntryPoint).map((from) => `${path}: ${from}`)
+  return specifiers.filter(leadsIntoApiFolder).map((from) => `${path}: ${from}`)
 }
 
 test('only the entry points import api/legacy', () => {

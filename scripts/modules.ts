@@ -1,6 +1,6 @@
 /**
  * For each module, the modules that it may import. The linter reads this table, the compiler reads the `references` of
- * each module, and tidy.test.ts compares the two.
+ * each module, and modules.test.ts compares the two.
  */
 export const modules: Readonly<Record<string, readonly string[]>> = {
   core: [],

@@ -8,6 +8,7 @@ import { freePorts } from '../packages/server/test/fixtures/ports.ts'
 
 const root = join(import.meta.dirname, '..')
 
+// A negative process ID signals the whole process group, as a terminal does for Ctrl-C.
 const stops = [
   { name: 'Ctrl-C', stop: (npm: number) => process.kill(-npm, 'SIGINT') },
   { name: 'SIGTERM to npm alone', stop: (npm: number) => process.kill(npm, 'SIGTERM') },

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, extname, join, posix, relative } from 'node:path'
 
-// Checks of the repository's own files, which tidy.test.ts runs. Each returns its findings as messages, or none.
+// Checks of the repository's own files, which the tests here run. Each returns its findings as messages, or none.
 
 /** A file of the project: its path relative to the root, with slashes, and its text. */
 export interface SourceFile {

@@ -2,10 +2,9 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { API } from 'typescript/unstable/sync'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { missingComments, staleReports, writeReports } from './check.ts'
-import { type EntryPoint, readSurface } from './surface.ts'
+import { readSurface, type EntryPoint } from './surface.ts'
 
 // Goal: the API check fails when the API changes or lacks a comment, and only then. Method: write the declaration files
 // of a small package, and change them.
@@ -90,7 +89,8 @@ describe('the API check', () => {
     write('dist/api/index.d.ts', entry.replaceAll('../', '../moved/'))
 
     const entries = read()
-    expect([...staleReports(entries), ...missingComments(entries)]).toEqual([])
+    expect(staleReports(entries)).toEqual([])
+    expect(missingComments(entries)).toEqual([])
   })
 
   test('fails when a doc comment or the text of a deprecation is missing', () => {
@@ -103,45 +103,22 @@ describe('the API check', () => {
     ])
   })
 
-  test('exits with 1 until the report is written and every comment is there', () => {
-    const exitCode = (...flags: string[]): number | null =>
-      spawnSync(process.execPath, [join(import.meta.dirname, 'main.ts'), ...flags, folder]).status
+  /** Runs `npm run api` on the package, and returns the exit code. It writes the report, unless `--check` is given. */
+  const runCommand = (...flags: string[]): number | null =>
+    spawnSync(process.execPath, [join(import.meta.dirname, 'main.ts'), ...flags, folder]).status
 
+  test('exits with 1 until the report is written', () => {
     write('dist/counter.d.ts', counter.replace('add(', 'increment('))
-    expect([exitCode('--check'), exitCode(), exitCode('--check')]).toEqual([1, 0, 0])
 
-    write('dist/counter.d.ts', counter.replace('/** Counts. */', ''))
-    expect([exitCode(), exitCode('--check')]).toEqual([1, 1])
+    expect(runCommand('--check')).toBe(1)
+    expect(runCommand()).toBe(0)
+    expect(runCommand('--check')).toBe(0)
   })
-})
 
-test('the compiler marks a legacy import as deprecated, but not other paths to the same declaration', () => {
-  const imports = {
-    'simpleMembership as documented': 'synod',
-    'voting as oldName': 'synod',
-    'crc32 as internal': 'synod/internal/core',
-    'crc32 as legacyValue': 'synod',
-    'type AppendEntries as LegacyType': 'synod/raft',
-    'Compacted as DocumentedClass': '@synod/client',
-    'Compacted as LegacyClass': '@synod/client/cluster',
-  }
+  test('exits with 1 while a comment is missing, even after the report is written', () => {
+    write('dist/counter.d.ts', counter.replace('/** Counts. */', ''))
 
-  const program = join(import.meta.dirname, 'user.ts')
-  const config = join(import.meta.dirname, 'user.tsconfig.json')
-  const lines = Object.entries(imports).map(([name, from]) => `import { ${name} } from '${from}'`)
-  const compilerOptions = { module: 'nodenext', customConditions: ['@synod/source'], types: [] }
-  const files = { [program]: lines.join('\n'), [config]: JSON.stringify({ compilerOptions, files: [program] }) }
-
-  const api = new API({ fs: { readFile: (path) => files[path] } })
-  try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)
-    expect(project?.program.getSemanticDiagnostics(program)).toEqual([])
-    const marked = project?.program
-      .getSuggestionDiagnostics(program)
-      .filter(({ text }) => text.includes('deprecated'))
-      .map(({ pos, end }) => files[program]?.slice(pos, end).split(' ').at(-1))
-    expect(marked).toEqual(['oldName', 'legacyValue', 'LegacyType', 'LegacyClass'])
-  } finally {
-    api.close()
-  }
+    expect(runCommand()).toBe(1)
+    expect(runCommand('--check')).toBe(1)
+  })
 })

@@ -8,6 +8,8 @@ import { commandPages } from './commands.ts'
 import { fromComment, fromHelp } from './markdown.ts'
 import { stalePages, writePages } from './write.ts'
 
+// Tests the generator of the manual's reference pages, which turns doc comments and help texts into Markdown.
+
 test('help text gets code spans for flags, and escapes for Markdown', () => {
   expect(fromHelp('Like --data-dir, in <name>/*. See http://a:1.')).toBe(
     'Like `--data-dir`, in \\<name>/\\*. See `http://a:1`.',
@@ -38,12 +40,14 @@ test('an API page uses exported names, and omits legacy, internal and private on
 
   const [page] = apiPages([{ folder: 'packages/synod', file: 'raft', specifier: 'synod/raft', exports }])
 
-  expect(page?.text.split('\n## ').slice(1)).toEqual([
+  const [, ...sections] = page?.text.split('\n## ') ?? []
+  expect(sections).toEqual([
     'class `Counter`\n\nCounts.\n\n```ts\nclass Counter {\n    add(): Counter;\n}\n```\n\n- `add`: Adds one.',
   ])
 })
 
 test('an API page describes the class that an adapter extends', () => {
+  // An adapter is a subclass of the same name that only adds deprecated members.
   const source = 'class Raft {\n    start(): void;\n}'
   const base: Declaration = { name: 'Raft', source, signature: source, comment: 'Replicates.', mentions: new Set() }
   const declaration = { ...base, source: 'class Raft extends current.Raft {}', comment: '', mentions: new Set([base]) }
@@ -69,7 +73,7 @@ test('entry points with the same name in two packages get separate pages', () =>
   ])
 })
 
-test('the index of the API links to source files, which a clone has', () => {
+test('the index of the API links each entry point to its source file', () => {
   const declaration: Declaration = { name: 'A', source: '', signature: '', comment: '', mentions: new Set() }
   const exports = [{ name: 'A', declaration, deprecated: undefined }]
 

@@ -15,9 +15,11 @@ import type { NodeSettings, Report, Request } from './node-messages.ts'
 // Goal: each blockchain converges after a long partition, kills and a late joiner. Method: one process for each node,
 // with real disks and sockets. Each step waits for a state of the chain, so a busy machine only slows the test down.
 
+/** The nodes that start the chain. Node e joins later. */
 const founders = ['a', 'b', 'c', 'd']
+/** A node that catches up gets at most this many blocks in one response. */
 const responseBlocksMax = 8
-/** Each side's branch needs more than two responses. */
+/** The length of each side's branch. Fetching it takes more than two responses. */
 const forkLength = 20
 const pollMs = 200
 const pollsMax = 600
@@ -68,7 +70,7 @@ class Network {
     if (child.kill('SIGKILL')) await once(child, 'exit')
   }
 
-  /** Returns undefined if the node has not been admitted. */
+  /** Sends a request to a node's process, and returns its report, or undefined if the node has not been admitted yet. */
   async ask(node: string, request: Request): Promise<Report | undefined> {
     this.processOf(node).send(request)
     const response = await this.nextMessage(node)
@@ -94,6 +96,7 @@ class Network {
 
   private async slowDown(): Promise<void> {
     this.clock = atHalfSpeed(this.clock)
+    // A request for a report also sets the node's clock.
     await this.reportsOf([...this.processes.keys()])
   }
 
@@ -168,11 +171,14 @@ test.concurrent.for(['proof-of-work', 'proof-of-stake', 'delegated-proof-of-stak
     await network.until('the joiner has caught up', ['e'], (all) => all.every(({ paid }) => paid.length > 0))
     await network.start('c')
 
+    // All nodes must decide the same block at a height that neither side had reached during the partition.
     const height = Math.max(...sides.map(({ blocks }) => blocks.length)) + 1
     const reports = await network.until('all have decided one block above the fork', [...founders, 'e'], (all) => {
       const blocksThere = new Set(all.map(({ blocks }) => blocks[height - 1]))
       return blocksThere.size === 1 && all.every(({ decided }) => decided >= height)
     })
+
+    // Only one of the two payments survives, and it is the same on every node.
     const recipients = new Set(reports.map(({ paid }) => paid.join(' and ')))
     expect([...recipients]).toEqual([expect.stringMatching(/^(?:bob|carol)$/)])
   },

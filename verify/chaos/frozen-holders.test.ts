@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { checkHolds } from './frozen-holders.ts'
 
-// The check must detect two clients that hold a lock at the same time.
+// The check must detect two clients that hold a lock at the same time. A hold has the lock's fencing token, and the
+// span in milliseconds during which the lock's signal allowed its holder to write.
+
+const first = { token: 3, from: 10, until: 20 }
 
 test.each([
   { what: 'in turn', second: { token: 5, from: 30, until: 40 }, violations: [] },
@@ -16,5 +19,5 @@ test.each([
     violations: ['the holder after token 3 has token 3'],
   },
 ])('two clients hold a lock $what', ({ second, violations }) => {
-  expect(checkHolds([second, { token: 3, from: 10, until: 20 }])).toEqual(violations)
+  expect(checkHolds([second, first])).toEqual(violations)
 })

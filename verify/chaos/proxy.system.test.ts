@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { Network } from './proxy.ts'
 
@@ -11,37 +12,50 @@ afterEach(async () => {
   for (const resource of opened.splice(0)) await resource.close()
 })
 
-/** The greeting that opens a connection between peers, as docs/contribute/formats.md defines it. */
-function greeting(from: string): Buffer {
-  const text = (value: string): Buffer => {
-    const length = Buffer.alloc(4)
-    length.writeUInt32LE(value.length)
-    return Buffer.concat([length, Buffer.from(value)])
-  }
-  const numbers = Buffer.alloc(12)
-  const body = Buffer.concat([text('0123456789abcdef'), text(from), text('b'), text('disk'), Buffer.from([0])])
-  numbers.writeUInt32LE(1, 0)
-  numbers.writeUInt32LE(1, 4)
-  numbers.writeUInt32LE(body.length, 8)
-  return Buffer.concat([Buffer.from('SYNP'), numbers, body])
+function u32(value: number): Buffer {
+  const bytes = Buffer.alloc(4)
+  bytes.writeUInt32LE(value)
+  return bytes
 }
 
-/** Connects a to b through the proxy, and records the bytes that each side receives. */
+/**
+ * The greeting that opens a connection between peers, as docs/contribute/formats.md defines it. The proxy reads the
+ * sender's ID from it.
+ */
+function greeting(from: string): Buffer {
+  const text = (value: string): Buffer => Buffer.concat([u32(value.length), Buffer.from(value)])
+  const clusterId = '0123456789abcdef'
+  const channel = 0
+  const lowestVersion = 1
+  const highestVersion = 1
+
+  const body = Buffer.concat([text(clusterId), text(from), text('b'), text('disk'), Buffer.of(channel)])
+  return Buffer.concat([Buffer.from('SYNP'), u32(lowestVersion), u32(highestVersion), u32(body.length), body])
+}
+
+/** Starts a server on a free local port. */
+async function startServer(): Promise<{ server: Server; target: { host: string; port: number } }> {
+  const server = createServer()
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const address = server.address()
+  if (address === null || typeof address === 'string') throw new Error('no address')
+  return { server, target: { host: '127.0.0.1', port: address.port } }
+}
+
+/** Connects a (`dialer`) to b (`listener`) through the proxy, and records what each receives after the greeting. */
 async function connected(): Promise<{
   network: Network
   dialer: Socket
   listener: Socket
   received: Record<'a' | 'b', string>
 }> {
-  const server: Server = createServer()
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const address = server.address()
-  if (address === null || typeof address === 'string') throw new Error('no address')
+  const { server, target } = await startServer()
 
   const network = new Network()
   network.introduce('id-of-a', 'a')
-  const dialer = connect(await network.listen('b', { host: '127.0.0.1', port: address.port }), '127.0.0.1')
+  const proxyPort = await network.listen('b', target)
+  const dialer = connect(proxyPort, '127.0.0.1')
   opened.push({ close: () => dialer.destroy() }, network, server)
 
   const hello = greeting('id-of-a')
@@ -72,6 +86,7 @@ test('a cut direction buffers its bytes until it is healed, while the other dire
   network.cut('a', 'b')
 
   dialer.write('held')
+  // Two deliveries in the other direction give the held bytes time to arrive, if the cut were to leak.
   for (const word of ['one', 'two']) {
     listener.write(word)
     await expect.poll(() => received.a).toContain(word)
@@ -111,10 +126,12 @@ test('a cut applies backpressure to the sender', async () => {
 
 test('delayed bytes keep their order', async () => {
   const { network, dialer, received } = await connected()
-  network.delay('a', 'b', 30)
+  const delayMs = 30
+  network.delay('a', 'b', delayMs)
 
   dialer.write('first ')
-  await new Promise((resolve) => setTimeout(resolve, 5))
+  // The pause makes the proxy receive two chunks.
+  await sleep(5)
   dialer.write('second')
 
   await expect.poll(() => received.b).toBe('first second')
@@ -133,14 +150,11 @@ test('a reset breaks the connections on both sides', async () => {
 
 test('a connection whose target is gone is closed', async () => {
   const network = new Network()
-  const closing = createServer()
-  closing.listen(0, '127.0.0.1')
-  await once(closing, 'listening')
-  const address = closing.address()
-  if (address === null || typeof address === 'string') throw new Error('no address')
-  closing.close()
+  const { server, target } = await startServer()
+  server.close()
 
-  const dialer = connect(await network.listen('b', { host: '127.0.0.1', port: address.port }), '127.0.0.1')
+  const proxyPort = await network.listen('b', target)
+  const dialer = connect(proxyPort, '127.0.0.1')
   opened.push(network)
   dialer.write(greeting('id-of-a'))
   await once(dialer, 'close')

@@ -11,23 +11,28 @@ const put = (revision: number, key: string): Revision => ({
 })
 const history = [put(2, 'a'), put(3, 'b'), { revision: 4, puts: [], deleted: ['a', 'b'] }]
 
-const first = { revision: 2, change: 'a 2' }
-const second = { revision: 3, change: 'b 3' }
-const third = [
-  { revision: 4, change: 'a deleted' },
-  { revision: 4, change: 'b deleted' },
-]
-const upTo = (revision: number): { revision: number; change: undefined } => ({ revision, change: undefined })
+// The events that a correct watcher receives for that history.
+const putA = { revision: 2, change: 'a 2' }
+const putB = { revision: 3, change: 'b 3' }
+const deleteA = { revision: 4, change: 'a deleted' }
+const deleteB = { revision: 4, change: 'b deleted' }
+
+/** A progress notification, which claims that all events up to `revision` have been sent. */
+const progress = (revision: number): { revision: number; change: undefined } => ({ revision, change: undefined })
 
 test.each([
-  { what: 'everything', received: [first, upTo(2), second, ...third, upTo(9)], violation: undefined },
-  { what: 'a prefix of the history', received: [first], violation: undefined },
-  { what: 'a gap', received: [first, ...third], violation: 'received revision 4 when 3 was next' },
-  { what: 'a repetition', received: [first, first], violation: 'received revision 2 when 3 was next' },
-  { what: 'half a revision', received: [first, second, third[0] ?? first, upTo(4)], violation: 'lacks 4' },
-  { what: 'a premature progress notification', received: [first, upTo(3), second], violation: 'lacks 3' },
+  { what: 'everything', received: [putA, progress(2), putB, deleteA, deleteB, progress(9)] },
+  { what: 'a prefix of the history', received: [putA] },
+])('a watcher that receives $what is accepted', ({ received }) => {
+  expect(checkWatch(received, history)).toBeUndefined()
+})
+
+test.each([
+  { what: 'a gap', received: [putA, deleteA, deleteB], violation: 'received revision 4 when 3 was next' },
+  { what: 'a repetition', received: [putA, putA], violation: 'received revision 2 when 3 was next' },
+  { what: 'half a revision', received: [putA, putB, deleteA, progress(4)], violation: 'lacks 4' },
+  { what: 'a premature progress notification', received: [putA, progress(3), putB], violation: 'lacks 3' },
   { what: 'a spurious event', received: [{ revision: 2, change: 'a 7' }], violation: 'which is not in the history' },
-])('a watcher that receives $what is judged correctly', ({ received, violation }) => {
-  if (violation === undefined) expect(checkWatch(received, history)).toBeUndefined()
-  else expect(checkWatch(received, history)).toContain(violation)
+])('a watcher that receives $what is reported', ({ received, violation }) => {
+  expect(checkWatch(received, history)).toContain(violation)
 })

@@ -16,13 +16,14 @@ type Release = typeof current
 type Engine = current.ReplicationEngine
 
 const next = await importNext<Release>('src/api/index.ts')
-const version = formatVersions.highest
+const currentVersion = formatVersions.highest
+/** The value of the new field. */
 const field = 0xf1e1d
 
 /** Adds the field to an engine of the next release. Returns what its decoders have seen, as `record 4 with field`. */
-async function addField(engine: Engine, name: string): Promise<Set<string>> {
+async function addField(engine: Engine, codecName: string): Promise<Set<string>> {
   const module = await importNext<Record<string, Codec<unknown, unknown>>>(`src/protocols/${engine}/index.ts`)
-  const codec = present(module[name], 'the engine has a codec')
+  const codec = present(module[codecName], 'the engine has a codec')
   const old = { ...codec }
   const seen = new Set<string>()
   const readField = (what: string, input: Reader, value: unknown): unknown => {
@@ -32,6 +33,7 @@ async function addField(engine: Engine, name: string): Promise<Set<string>> {
   }
 
   Object.assign(codec, {
+    // Records are always written in the newest version, but messages in the version that the peer understands.
     record(record, out) {
       old.record(record, out)
       out.u32(field)
@@ -78,8 +80,11 @@ class Cluster {
   async start(node: string, release: Release): Promise<void> {
     const { engine, members, keys } = this
     const publicKeys = Object.fromEntries(Object.entries(keys).map(([name, { publicKey }]) => [name, publicKey]))
-    const signing = engine === 'pbft' && { signing: { key: keys[node]?.privateKey ?? '', publicKeys } }
-    const note = (message: string): void => void (/damaged|corrupt/.test(message) && this.damage.push(message))
+    const signing =
+      engine === 'pbft' ? { signing: { key: present(keys[node], `${node} has keys`).privateKey, publicKeys } } : {}
+    const note = (message: string): void => {
+      if (/damaged|corrupt/.test(message)) this.damage.push(message)
+    }
     const log = { debug: note, info: note, warn: note, error: note }
 
     const data = join(this.folder, node)
@@ -92,7 +97,7 @@ class Cluster {
     this.running.delete(node)
   }
 
-  /** Each running member counts once, and then all must agree. */
+  /** Adds 1 to the counter through each running member, and then checks that all read the same total. */
   async assertProgress(): Promise<void> {
     for (const member of this.running.values()) assert.equal(await member.propose(1), ++this.count)
     for (const member of this.running.values()) assert.equal(await member.read(), this.count)
@@ -100,40 +105,48 @@ class Cluster {
 }
 
 test.each([
-  ['raft', 'raftCodec', 'abc'],
-  ['multi-paxos', 'multiPaxosCodec', 'abc'],
-  ['pbft', 'pbftCodec', 'abcd'],
-] as const)('%s gains a field in its records and messages during a rolling upgrade', async (engine, codec, letters) => {
-  // `replicate` loads its modules at the first call.
-  onTestFinished(isolateNext())
-  const seen = await addField(engine, codec)
-  const old = letters.split('')
-  const cluster = new Cluster(engine, old, await freePorts(old.length))
-  await Promise.all(old.map(async (name) => cluster.start(name, current)))
-  await cluster.assertProgress()
-
-  // The leader goes first, so that elections and PBFT's view changes involve both releases. The others decide without
-  // the member, so under PBFT it has to verify certificates that its peers relay.
-  const upgradeOne = async (): Promise<string> => {
-    const name = present(old.find((each) => cluster.running.get(each)?.leads === true) ?? old[0], 'a member is left')
-    old.splice(old.indexOf(name), 1)
-    await cluster.stop(name)
+  { engine: 'raft', codec: 'raftCodec', members: ['a', 'b', 'c'] },
+  { engine: 'multi-paxos', codec: 'multiPaxosCodec', members: ['a', 'b', 'c'] },
+  { engine: 'pbft', codec: 'pbftCodec', members: ['a', 'b', 'c', 'd'] },
+] as const)(
+  '$engine gains a field in its records and messages during a rolling upgrade',
+  async ({ engine, codec, members }) => {
+    // `replicate` loads its modules at the first call, so the next release must stay isolated for the whole test.
+    const endIsolation = isolateNext()
+    onTestFinished(endIsolation)
+    const seen = await addField(engine, codec)
+    const cluster = new Cluster(engine, members, await freePorts(members.length))
+    await Promise.all(members.map(async (name) => cluster.start(name, current)))
     await cluster.assertProgress()
-    await cluster.start(name, next)
-    await cluster.assertProgress()
-    return name
-  }
-  const first = await upgradeOne()
-  expect(seen).toEqual(new Set([`record ${version} without field`, `message ${version} without field`]))
 
-  // The old release refuses the journal that the next one has written.
-  await cluster.stop(first)
-  await expect(cluster.start(first, current)).rejects.toThrow(`the journal has format version ${nextVersion}`)
-  await cluster.start(first, next)
-  expect(seen).toContain(`record ${nextVersion} with field`)
+    // The leader goes first, so that elections and PBFT's view changes involve both releases. The others decide without
+    // the member, so under PBFT it has to verify certificates that its peers relay.
+    const notUpgraded: string[] = [...members]
+    const upgradeOne = async (): Promise<string> => {
+      const leader = notUpgraded.find((each) => cluster.running.get(each)?.leads === true)
+      const name = present(leader ?? notUpgraded[0], 'a member is left')
+      notUpgraded.splice(notUpgraded.indexOf(name), 1)
+      await cluster.stop(name)
+      await cluster.assertProgress()
+      await cluster.start(name, next)
+      await cluster.assertProgress()
+      return name
+    }
 
-  while (old.length > 0) await upgradeOne()
-  expect(seen).toContain(`message ${nextVersion} with field`)
-  expect(seen.size).toBe(4)
-  expect(cluster.damage).toEqual([])
-})
+    // The first upgraded member reads its old journal, and has only old peers.
+    const first = await upgradeOne()
+    expect(seen).toEqual(new Set([`record ${currentVersion} without field`, `message ${currentVersion} without field`]))
+
+    // The old release refuses the journal that the next one has written.
+    await cluster.stop(first)
+    await expect(cluster.start(first, current)).rejects.toThrow(`the journal has format version ${nextVersion}`)
+    await cluster.start(first, next)
+    expect(seen).toContain(`record ${nextVersion} with field`)
+
+    while (notUpgraded.length > 0) await upgradeOne()
+    expect(seen).toContain(`message ${nextVersion} with field`)
+    // The decoders have seen nothing but the four cases above.
+    expect(seen.size).toBe(4)
+    expect(cluster.damage).toEqual([])
+  },
+)

@@ -28,18 +28,27 @@ const numberedProtocols = readdirSync(protocols, { withFileTypes: true })
 /** Entries such as `2 prepare`. */
 type Numbered = Readonly<Record<'messages' | 'records', readonly string[]>>
 
-/** The blockchains share some messages and records, and each codec adds its own. */
+/** Finds the entries that a blockchain's codec declares as `block: {`, followed by a line such as `number: 2,`. */
+function formsIn(code: string): string[] {
+  return [...code.matchAll(/(\w+): {\n +number: (\d+),/g)].map(([, what, number]) => `${number} ${what}`)
+}
+
+/** The code of a top-level function, up to its closing brace. */
+function functionIn(source: string, name: string): string {
+  const [, fromFunctionOn = ''] = source.split(`function ${name}`)
+  const [code = ''] = fromFunctionOn.split('\n}\n')
+  return code
+}
+
+/** The blockchains share some messages (`exchangeForms`) and records (`blockForms`), and each codec adds its own. */
 function writtenByChain(source: string): Numbered {
   const shared = readFileSync(join(root, 'packages/synod/src/chain/chain-codec.ts'), 'utf8')
-  const formsIn = (text: string): string[] =>
-    [...text.matchAll(/(\w+): {\n +number: (\d+),/g)].map(([, what, number]) => `${number} ${what}`)
-  const [messages = [], records = []] = ['exchangeForms', 'blockForms'].map((name, i) => {
-    // The first item is for messages, and the second for records. A codec lists its records after `blockForms(`.
-    const [, common = ''] = shared.split(`function ${name}`)
-    const ofProtocol = source.split('blockForms(')[i] ?? ''
-    return formsIn(common.split('\n}\n')[0] ?? '').concat(formsIn(ofProtocol))
-  })
-  return { messages, records }
+  // A codec lists its messages before it calls `blockForms`, and its records after that.
+  const [ownMessages = '', ownRecords = ''] = source.split('blockForms(')
+  return {
+    messages: [...formsIn(functionIn(shared, 'exchangeForms')), ...formsIn(ownMessages)],
+    records: [...formsIn(functionIn(shared, 'blockForms')), ...formsIn(ownRecords)],
+  }
 }
 
 /** The numbers in the source of a protocol's codec. */
@@ -47,14 +56,15 @@ function writtenBy(protocol: string): Numbered {
   const source = readFileSync(join(protocols, protocol, 'codec.ts'), 'utf8')
   if (source.includes('chainCodec<')) return writtenByChain(source)
 
+  /** Reads a table such as `const messageTags = { prepare: 1, promise: 2 } as const`. */
   const table = (name: string): string[] => {
     const body = new RegExp(`^const ${name} = {([^}]*)} as const$`, 'm').exec(source)?.[1] ?? ''
     return [...body.matchAll(/(\w+): (\d+)/g)].map(([, what, number]) => `${number} ${what}`)
   }
+  // Ben-Or persists its messages as records, so it has one table for both.
   const commonTags = table('tags')
   return {
     messages: [...table('messageTags'), ...commonTags],
-    // Ben-Or persists its responses, but not its requests.
     records: [...table('recordTags'), ...commonTags],
   }
 }
@@ -63,6 +73,7 @@ function writtenBy(protocol: string): Numbered {
 function documentedFor(protocol: string): Numbered {
   const section = sections.get(protocol) ?? ''
   const numbered: Record<'messages' | 'records', string[]> = { messages: [], records: [] }
+  // Each list is a code block, whose first line is the title.
   for (const [, title = '', lines = ''] of section.matchAll(/```\n(.*)\n([^`]*)```/g)) {
     const names = [...lines.matchAll(/^\d+ \w+/gm)].map(([name]) => name)
     if (title.includes('messages')) numbered.messages.push(...names)
@@ -74,15 +85,20 @@ function documentedFor(protocol: string): Numbered {
 describe('docs/contribute/formats.md', () => {
   test.each(numberedProtocols)('has the numbers of %s', (protocol) => {
     const written = writtenBy(protocol)
-    expect(written.messages, 'the codec has a table `const messages = { … } as const`').not.toEqual([])
+    expect(written.messages, 'the codec has a table `const messageTags = { … } as const`').not.toEqual([])
     expect(documentedFor(protocol), `the page has a part that begins with **${protocol}.**`).toEqual(written)
   })
 })
 
 /** A sample's number follows the four bytes of its length. */
+const numberOffset = 4
+
+/** The numbers that occur in a protocol's golden samples. */
 function sampledNumbers(protocol: string, what: 'message' | 'record'): Set<number | undefined> {
   const { samples = [], version = 0 } = allFormats.find(({ name }) => name === protocol) ?? {}
-  return new Set(samples.filter(({ name }) => name.startsWith(what)).map((sample) => sample.encode(version)[4]))
+  return new Set(
+    samples.filter(({ name }) => name.startsWith(what)).map((sample) => sample.encode(version)[numberOffset]),
+  )
 }
 
 const engines = ['raft', 'multi-paxos', 'pbft']

@@ -7,6 +7,7 @@ import { targets } from './targets.ts'
 import { protocolTargets } from './targets/protocols.ts'
 
 // Goal: the fuzzer covers every protocol, notices a bug, and can replay an input. `.ci/run` does the fuzzing itself.
+// A target is a decoder with a generator of inputs. `new Draw(seed, index)` is the random source for one input.
 
 function fuzz(...args: string[]): SpawnSyncReturns<string> {
   return spawnSync(process.execPath, ['-C', '@synod/source', 'verify/fuzz/main.ts', ...args], { encoding: 'utf8' })
@@ -31,24 +32,31 @@ test.each(Object.entries(targets))('the inputs of %s depend only on the seed and
 
 test('edits are varied, and never change the original', () => {
   const original = Uint8Array.from({ length: 100 }, (_, i) => i)
-  const results = Array.from({ length: 500 }, (_, i) => mutate(new Draw(3, i), original, [original]))
+  const seed = 3
+  const results = Array.from({ length: 500 }, (_, i) => mutate(new Draw(seed, i), original, [original]))
 
   expect(original).toEqual(Uint8Array.from({ length: 100 }, (_, i) => i))
   expect(new Set(results.map(String)).size).toBeGreaterThan(350)
 })
 
+// `accepts(decode, ErrorClass)` returns whether a decoder accepted its input. Any other error is a bug, and is thrown.
 describe('the oracle', () => {
-  const invalid = (): unknown => JSON.parse('{')
+  const throwSyntaxError = (): unknown => JSON.parse('{')
 
   test('treats only a documented error as a rejection', () => {
     expect(accepts(() => 1, SyntaxError)).toBe(true)
-    expect(accepts(invalid, SyntaxError)).toBe(false)
-    expect(() => accepts(invalid, RangeError)).toThrow(SyntaxError)
+    expect(accepts(throwSyntaxError, SyntaxError)).toBe(false)
+    expect(() => accepts(throwSyntaxError, RangeError)).toThrow(SyntaxError)
   })
 
-  test('reports a round trip that changes the value, or that ends in the documented error', () => {
+  test('reports a round trip that changes the value', () => {
     expect(() => checkRoundTrip([1], () => [2])).toThrow('[ 1 ] became [ 2 ]')
-    expect(() => accepts(() => checkRoundTrip(1, invalid), SyntaxError)).toThrow('cannot be encoded and decoded again')
+  })
+
+  test('reports a round trip that throws, even if the error is a documented one', () => {
+    const failingRoundTrip = (): void => checkRoundTrip(1, throwSyntaxError)
+
+    expect(() => accepts(failingRoundTrip, SyntaxError)).toThrow('cannot be encoded and decoded again')
   })
 })
 
@@ -60,10 +68,11 @@ describe('the command', () => {
     expect(status).toBe(0)
   })
 
-  test('runs a fixed number of inputs', () => {
-    expect(fuzz('raft', 'jwt', '--inputs', '1000', '--seed', '1').stdout).toMatch(
-      /^raft: 1000 inputs.*\njwt: 250 inputs/m,
-    )
+  test('runs a fixed number of inputs, and fewer for a slow target', () => {
+    const { stdout } = fuzz('raft', 'jwt', '--inputs', '1000', '--seed', '1')
+
+    // `costOf` in targets.ts rates jwt as four times as slow as raft.
+    expect(stdout).toMatch(/^raft: 1000 inputs.*\njwt: 250 inputs/m)
   })
 
   test.each([

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { importsIn } from './manual-imports.ts'
 
+// `importsIn` finds what a page of the manual imports from Synod.
+
+/** Lists the imported names, or the module's specifier for an import that has no names. */
 function found(text: string): string[] {
   const imports = importsIn({ path: 'page.md', text })
   return imports.flatMap(({ specifier, names }) => (names.length === 0 ? specifier : names))
@@ -9,6 +12,7 @@ function found(text: string): string[] {
 test('an import has the names that the module exports, also over several lines', () => {
   const text = "import {\n  connect as open,\n  type Client,\n} from '@synod/client'"
 
+  // The quoted specifier also counts as a use of the whole module.
   expect(found(text)).toEqual(['connect', 'Client', '@synod/client'])
 })
 

@@ -30,6 +30,7 @@ function startNode(...args: string[]): () => string {
 }
 
 test('three members make a payment, and a late joiner learns of it', { timeout: 400_000 }, async () => {
+  // The page has two programs: one sets the chain up, and one runs a node. It uses ports from 7001 on.
   const page = readFileSync('docs/learn/blockchains.md', 'utf8')
   const [setup = '', run = ''] = Array.from(page.matchAll(/^```js\n([^]*?)^```/gm), ([, program]) => program)
   const firstPort = await freePorts(4)

@@ -5,6 +5,8 @@ import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { stepsOf } from './steps.ts'
 
+// Goal: the commands in the manual work. Method: follow each page as a reader would, on imitated hosts (`Machines`).
+
 // The performance page's commands are benchmarks, which take too long.
 const pages = globSync(['docs/{start,operate}/*.md', 'docs/replicate/upgrades.md', 'docs/concepts/guarantees.md'], {
   exclude: ['**/performance.md'],
@@ -12,6 +14,7 @@ const pages = globSync(['docs/{start,operate}/*.md', 'docs/replicate/upgrades.md
   .toSorted()
   .filter((page) => stepsOf(page, readFileSync(page, 'utf8')).length > 0)
 
+/** The pages that this one continues. It names them in `after` directives, and `runPage` runs them first. */
 function prerequisitesOf(page: string): string[] {
   return stepsOf(page, readFileSync(page, 'utf8'))
     .filter(({ type }) => type === 'after')
@@ -22,9 +25,15 @@ function prerequisitesOf(page: string): string[] {
 const prerequisites = new Set(pages.flatMap(prerequisitesOf))
 const runs = pages
   .filter((page) => !prerequisites.has(page))
-  .map((page) => [[...prerequisitesOf(page), page].join(' and '), page] as const)
+  .map((page) => ({ page, title: [...prerequisitesOf(page), page].join(' and ') }))
 
-test.for(runs)('the commands of %s work', { timeout: 400_000 }, async ([, page]) => {
-  using machines = await Machines.create()
-  expect(await runPage(page, machines)).toBeGreaterThan(0)
-})
+for (const { page, title } of runs) {
+  test(`the commands of ${title} work`, { timeout: 400_000 }, async () => {
+    using machines = await Machines.create()
+
+    // Throws at the first step that fails.
+    const stepCount = await runPage(page, machines)
+
+    expect(stepCount).toBeGreaterThan(0)
+  })
+}

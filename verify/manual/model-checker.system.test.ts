@@ -4,6 +4,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 
+// Goal: the program under "Build your own model" in docs/learn/model-checker.md works. It prints each violated property
+// with the events that lead to it, and then the properties that are still unproven.
+
 const repository = join(import.meta.dirname, '../..')
 const page = readFileSync(join(repository, 'docs/learn/model-checker.md'), 'utf8')
 const [, recipe = ''] = /^## Build your own model$.+?^```ts\n(.+?)^```$/ms.exec(page) ?? []
@@ -16,7 +19,10 @@ async function run(program: string): Promise<string> {
 }
 
 test('the recipe finds that two-phase commit blocks while its coordinator is down', async () => {
-  expect(await run(recipe)).toMatch(/^resolved \[[^\]]+'a crashes'[^\]]+\]\n\{ unproven: \[\] \}\n$/)
+  const output = await run(recipe)
+
+  // The property `resolved` is violated by a list of events that includes the crash of the coordinator, a.
+  expect(output).toMatch(/^resolved \[[^\]]+'a crashes'[^\]]+\]\n\{ unproven: \[\] \}\n$/)
 })
 
 test('the recipe proves both properties if crashed nodes restart', async () => {

@@ -6,11 +6,15 @@ import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { missingLine, stepsOf } from './steps.ts'
 
-// Tests the runner of the manual's pages, with small pages that are written here.
+// Tests the runner of the manual's pages, with small pages that are written here. A directive is an HTML comment that
+// says how to test the next code block: on which machine, as a file or as expected output, and whether it must fail.
 
 /** A fenced code block in Markdown, optionally after a test directive. */
-const block = (language: string, code: string, directive?: string) =>
-  `${directive === undefined ? '' : `<!-- test: ${directive} -->\n\n`}\`\`\`${language}\n${code}\n\`\`\`\n\n`
+function block(language: string, code: string, directive?: string): string {
+  const fence = '```'
+  const comment = directive === undefined ? '' : `<!-- test: ${directive} -->\n\n`
+  return `${comment}${fence}${language}\n${code}\n${fence}\n\n`
+}
 
 /** Runs a page that consists of these parts, and returns its number of steps. */
 async function run(...parts: string[]) {
@@ -22,6 +26,7 @@ async function run(...parts: string[]) {
 }
 
 test('a terminal keeps its variables, and each machine has its own files', async () => {
+  // A step without `on` runs on the reader's workstation. Machine a has the address 10.0.0.1.
   const steps = await run(
     block('sh', 'WHO=reader'),
     block('yaml', 'name: a', 'on a, file /etc/synod/synod.yaml'),
@@ -38,11 +43,17 @@ test('a terminal keeps its variables, and each machine has its own files', async
 
 test('a failing command fails the page, also in the middle of a block', async () => {
   await expect(run(block('sh', 'false\ntrue'))).rejects.toThrow(/page.md:1: this failed/)
+})
+
+test('a command that is marked as failing fails the page if it succeeds', async () => {
   await expect(run(block('sh', 'true', 'fails'))).rejects.toThrow(/should fail/)
 })
 
-test('code that nothing runs and unknown directives are errors', () => {
+test('code that nothing runs is an error', () => {
   expect(() => stepsOf('p', block('js', 'x'))).toThrow(/nothing runs this js block/)
+})
+
+test('a block can be skipped only with a reason', () => {
   expect(() => stepsOf('p', block('sh', 'x', 'skip'))).toThrow(/unknown directive/)
   expect(stepsOf('p', block('js', 'x', 'skip it is a fragment'))).toEqual([])
 })

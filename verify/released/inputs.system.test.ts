@@ -8,6 +8,7 @@ import { refusedInputs, type Break } from './inputs.ts'
 // Goal: the check finds each kind of change that refuses a released program's input, and nothing else. Method: two
 // versions of a package with one entry point for each change. In a source, `«a»«b»` is `a` in the release and `b` today.
 
+// In `found`, `f(a)` is a parameter, `()` a result, `[]` an element or type argument, and `<0>` the first type parameter.
 const breaking: readonly (readonly [title: string, source: string, found: string])[] = [
   ['a new required field', 'export interface State { a: 1«»«; b: 1» }', 'State.b is now required'],
   ['a field that was optional', 'export interface State { a«?»«»: 1 }', 'State.a is now required'],
@@ -90,7 +91,9 @@ describe('the check of released inputs', () => {
   let breaks: Break[]
   const sources = [...breaking, ...harmless].map(([, source]) => source)
 
-  function writeVersion(name: string, choice: '$1' | '$2'): string {
+  /** Writes one version of the package, and returns its root. The source at index 3 is the entry point `synod/3`. */
+  function writeVersion(name: 'released' | 'current'): string {
+    const choice = name === 'released' ? '$1' : '$2'
     const root = join(folder, name)
     const own = join(root, 'packages/synod')
     mkdirSync(own, { recursive: true })
@@ -102,6 +105,7 @@ describe('the check of released inputs', () => {
     return root
   }
 
+  /** What the check reports for the entry point of this source. */
   function foundIn(source: string): string[] {
     const own = breaks.filter(({ via }) => via.startsWith(`synod/${sources.indexOf(source)}:`))
     return [...new Set(own.map(({ place, problem }) => `${place} ${problem}`))]
@@ -109,8 +113,8 @@ describe('the check of released inputs', () => {
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-inputs-'))
-    const released = writeVersion('released', '$1')
-    const current = writeVersion('current', '$2')
+    const released = writeVersion('released')
+    const current = writeVersion('current')
 
     using compilation = new Compilation([released, current])
     breaks = refusedInputs(compilation, released, current)

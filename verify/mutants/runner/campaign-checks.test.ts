@@ -6,12 +6,17 @@ import { protocolNamed } from '../../../packages/server/src/study/simulate/proto
 import { guarantees } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
 import { campaigns, engineCampaigns, readEntries } from './mutant.ts'
 
-// Goal: each check of the campaigns has a planted bug that it must catch. `npm run mutants:campaigns` shows that it does.
+// Goal: each check of the campaigns has a mutant, a planted bug that it must catch. A campaign is a series of random
+// simulations of one protocol, or of the server. `npm run mutants:campaigns` shows that the bugs are caught.
 
 const entries = readEntries()
+/** Each says that a campaign, and optionally a certain check of it, catches a mutant. */
 const expectations = entries.flatMap((entry) => entry.campaigns)
 
-/** Some of these have the same name, but not the same code. All other checks with one name are shared by the engines. */
+/**
+ * The checks that an engine implements itself. Each needs a mutant in that engine's campaign, even if another engine has
+ * a check of the same name. All other checks are shared code, so a mutant in any campaign will do.
+ */
 const ownInvariants: Readonly<Record<string, readonly { readonly name: string }[]>> = {
   raft: raftInvariants,
   'multi-paxos': multiPaxosInvariants,
@@ -28,9 +33,10 @@ const scriptedOnly: Readonly<Record<string, string>> = {
 function checksOf(campaign: string): readonly string[] {
   if (campaign === 'server') return guarantees
 
-  // Every run declares all checks, even an empty one.
+  // Every run declares all checks, so use the cheapest: 1 ms, no faults, and no wait for progress (`patience`).
+  const seed = 1
   const protocol = protocolNamed(campaign)
-  const plan = protocol.draw(1, { duration: 1, without: 'all' })
+  const plan = protocol.draw(seed, { duration: 1, without: 'all' })
   const { checks = new Map<string, boolean>() } = protocol.run({ ...plan, patience: 0 })
   return [...checks.keys()]
 }

@@ -5,8 +5,10 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { runInProcess, Searcher, type RunJob, type Search } from './campaign-search.ts'
 import { selectSearches } from './campaign-selection.ts'
 
-// Goal: a bug counts as found only if a campaign fails because of it.
+// Goal: a bug counts as found only if a campaign fails because of it. A campaign is a series of simulations with
+// consecutive seeds, and a search runs one with a planted bug until a seed fails or the CPU time is used up.
 
+/** Any source file that every campaign loads. */
 const module = 'packages/synod/src/core/quorum.ts'
 const [firstLine = '', secondLine = ''] = readFileSync(module, 'utf8').split('\n')
 const search: Search = { name: 'bug', campaign: 'raft', mutations: [{ module, old: 'a', new: 'b' }] }
@@ -26,9 +28,23 @@ function campaignWith(failing: { withBug: readonly number[]; withoutBug: readonl
   }
 }
 
+/** Without `run`, the searcher runs real campaigns. */
+function searcherWith({
+  firstSeed,
+  budgetSeconds,
+  run,
+}: {
+  firstSeed: number
+  budgetSeconds: number
+  run?: RunJob
+}): Searcher {
+  return new Searcher(firstSeed, budgetSeconds, run)
+}
+
 describe('a search', () => {
   test('stops at the first seed that fails', async () => {
-    const searcher = new Searcher(11, 5, campaignWith({ withBug: [13, 14], withoutBug: [] }))
+    const run = campaignWith({ withBug: [13, 14], withoutBug: [] })
+    const searcher = searcherWith({ firstSeed: 11, budgetSeconds: 5, run })
 
     const result = await searcher.search(search)
 
@@ -36,9 +52,9 @@ describe('a search', () => {
   })
 
   test('reports a seed that also fails without the bug, and continues with the remaining time', async () => {
-    const campaign = campaignWith({ withBug: [2, 6], withoutBug: [2] })
-    const short = new Searcher(1, 5, campaign)
-    const long = new Searcher(1, 6, campaign)
+    const run = campaignWith({ withBug: [2, 6], withoutBug: [2] })
+    const short = searcherWith({ firstSeed: 1, budgetSeconds: 5, run })
+    const long = searcherWith({ firstSeed: 1, budgetSeconds: 6, run })
 
     expect(await short.search(search)).toMatchObject({ outcome: 'missed', runs: 5 })
     expect(await long.search(search)).toMatchObject({ outcome: 'found', seed: 6 })
@@ -48,18 +64,21 @@ describe('a search', () => {
   test('does not count a module that cannot be loaded', async () => {
     const broken = { ...search, mutations: [{ module, old: firstLine, new: '{{' }] }
 
-    const result = await new Searcher(1, 60).search(broken)
+    const result = await searcherWith({ firstSeed: 1, budgetSeconds: 60 }).search(broken)
 
     expect(result).toMatchObject({ outcome: 'error', detail: expect.stringContaining('SyntaxError') })
   })
 
-  test('does not count a name that the source lacks', async () => {
+  test('does not count a failure because the mutant uses an undefined name', async () => {
+    // The simulator reports the ReferenceError as a violation, which must not be taken for a find.
     const old = 'this.faultInjector.schedule(fault)'
     const mutations = [
       { module: 'packages/synod/src/simulator/run.ts', old, new: 'this.reportingExceptions(() => renamed)' },
     ]
 
-    const results = await runInProcess({ campaign: 'raft', mutations, firstSeed: 1, lastSeed: 1 }, 60)
+    const cpuSeconds = 60
+
+    const results = await runInProcess({ campaign: 'raft', mutations, firstSeed: 1, lastSeed: 1 }, cpuSeconds)
 
     expect(results).toMatchObject([{ isFind: false, violation: { message: 'renamed is not defined' } }])
   })
@@ -67,10 +86,13 @@ describe('a search', () => {
   test('ends a mutant that loops', async () => {
     const looping = { ...search, mutations: [{ module, old: firstLine, new: `for (;;);\n${firstLine}` }] }
 
-    expect(await new Searcher(1, 2).search(looping)).toMatchObject({ outcome: 'missed', runs: 0 })
+    const result = await searcherWith({ firstSeed: 1, budgetSeconds: 2 }).search(looping)
+
+    expect(result).toMatchObject({ outcome: 'missed', runs: 0 })
   })
 })
 
+// An empty `campaign` or `check` means that the flag was not given.
 describe('the selection', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-campaigns-'))
   afterAll(() => rmSync(folder, { recursive: true }))
@@ -81,7 +103,7 @@ describe('the selection', () => {
     return path
   }
 
-  test('reads a patch without changing the source', () => {
+  test('reads a patch without changing the source, and needs --campaign for it', () => {
     const source = readFileSync(module, 'utf8')
     const hunk = ['@@ -1,2 +1,3 @@', ` ${firstLine}`, '+// planted', ` ${secondLine}`]
     const patch = fileWith('bug.patch', [`--- a/${module}`, `+++ b/${module}`, ...hunk])

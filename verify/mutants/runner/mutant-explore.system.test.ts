@@ -6,24 +6,28 @@ import { readEntries, readMutants } from './mutant.ts'
 // Goal: explorer.json says for every engine mutant whether the model checker finds it. Method: compare the file with the
 // mutants, and repeat the shortest searches.
 
+// `caught` has the mutants that the model checker finds, and `outside` the others, grouped by the reason.
 const { caught, outside } = readExploredMutants()
+const listed = [...Object.keys(caught), ...Object.values(outside).flat()]
 
-describe('every mutant of a log engine', () => {
-  const ofEngines = readMutants().filter(({ module, test: by }) =>
-    /protocols\/(raft|multi-paxos)\//.test(`${module} ${by}`),
-  )
+describe('explorer.json', () => {
+  test('lists every mutant whose module or test belongs to Raft or Multi-Paxos', () => {
+    const engineFolder = /protocols\/(raft|multi-paxos)\//
+    const ofEngines = readMutants().filter(
+      (mutant) => engineFolder.test(mutant.module) || engineFolder.test(mutant.test),
+    )
 
-  test('is found by the model checker, or listed as out of its scope', () => {
-    const named = new Set([...Object.keys(caught), ...Object.values(outside).flat()])
-
-    expect(ofEngines.filter(({ name }) => !named.has(name)).map(({ name }) => name)).toEqual([])
+    expect(ofEngines.map(({ name }) => name).filter((name) => !listed.includes(name))).toEqual([])
   })
 
-  test('in explorer.json exists, and is listed once', () => {
+  test('lists only mutants that exist', () => {
     const known = new Set(readEntries().map(({ name }) => name))
-    const names = [...Object.keys(caught), ...Object.values(outside).flat()]
 
-    expect(names.filter((name, i) => !known.has(name) || names.indexOf(name) !== i)).toEqual([])
+    expect(listed.filter((name) => !known.has(name))).toEqual([])
+  })
+
+  test('lists no mutant twice', () => {
+    expect(listed.filter((name, i) => listed.indexOf(name) !== i)).toEqual([])
   })
 })
 

@@ -22,10 +22,12 @@ export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; 
 
     // Finding the explanation takes a search. It runs in short slices, so that the page stays responsive. If the
     // student moves to another step meanwhile, the search stops and its result is undefined.
-    void inSlices(scheduler.explain(step), () => isStillAtStep).then((result) => {
+    const explain = async (): Promise<void> => {
+      const result = await inSlices(scheduler.explain(step), () => isStillAtStep)
       clearTimeout(slowSearchTimer)
-      return result !== undefined && setExplanation(result)
-    })
+      if (result !== undefined) setExplanation(result)
+    }
+    void explain()
 
     return () => {
       isStillAtStep = false

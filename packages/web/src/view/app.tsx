@@ -85,6 +85,7 @@ function useAnimation(session: Session, redraw: () => void): void {
         reading.tick(milliseconds)
         redraw()
       } else if (player?.isPlaying === true) {
+        // `skip` jumps to the run's next moment, and `tick` moves on smoothly.
         if (reducedMotion.matches) void player.skip().then(redraw)
         else player.tick(milliseconds)
         redraw()

@@ -26,7 +26,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
   }, [isSolved, lesson])
 
   const panel = useRef<HTMLElement>(null)
-  const restart = (withSolution: boolean) => (): void => {
+  const restart = ({ withSolution }: { withSolution: boolean }): void => {
     // The pressed button is about to disappear. Move the keyboard focus to the panel, so that the focus is not lost.
     panel.current?.focus({ preventScroll: true })
     change(() => session.restartChallenge(withSolution))
@@ -47,7 +47,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
       {solution !== undefined && <Solution {...props} />}
       <div class="buttons">
         {(moveCount > 0 || solution !== undefined) && (
-          <button type="button" class="button" onClick={restart(/* withSolution */ false)}>
+          <button type="button" class="button" onClick={() => restart({ withSolution: false })}>
             Start over
           </button>
         )}
@@ -56,7 +56,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
             {next === undefined ? 'All lessons' : 'Next lesson'}
           </a>
         ) : (
-          <button type="button" class="button" onClick={restart(/* withSolution */ true)}>
+          <button type="button" class="button" onClick={() => restart({ withSolution: true })}>
             Show me
           </button>
         )}

@@ -65,7 +65,7 @@ function freePlayCommand(session: Session, player: Player, { key, shiftKey }: Ke
   if (edit !== undefined) return () => session.edit(edit)
 
   // With Shift, an arrow key skips to the next or previous important event, such as an election.
-  const step = (direction: 1 | -1) => (): Promise<void> => {
+  const step = (direction: 1 | -1): Promise<void> => {
     player.isPlaying = false
     return player.step(direction, shiftKey)
   }
@@ -74,9 +74,9 @@ function freePlayCommand(session: Session, player: Player, { key, shiftKey }: Ke
     case ' ':
       return () => void (player.isPlaying = !player.isPlaying)
     case 'ArrowRight':
-      return step(1)
+      return () => step(1)
     case 'ArrowLeft':
-      return step(-1)
+      return () => step(-1)
     case '+':
       return () => player.zoomBy(1)
     case '-':

@@ -1,13 +1,14 @@
-import type { JSX, ComponentChildren } from 'preact'
+import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isFrozen } from '../recording/faults.ts'
 import type { Message } from '../recording/message.ts'
 import { lookAt } from '../recording/recording.ts'
 import type { Player } from '../session/player.ts'
 import { hueOf } from './hues.ts'
-import { axisHeight, clientsHeight, LanesGeometry, type Point } from './lanes-geometry.ts'
-import { colorNames, LanesPainter, type Colors } from './lanes-painter.ts'
-import { transitText } from './moment-text.ts'
+import { axisHeight, clientsHeight, LanesGeometry } from './lanes-geometry.ts'
+import { colorNames, type Colors } from './lanes-canvas.ts'
+import { LanesPainter } from './lanes-painter.ts'
+import { PointerArea } from './lanes-pointer.tsx'
 import { statusText } from './status-text.ts'
 
 const laneHeight = 44
@@ -124,52 +125,4 @@ function resizeCanvas(canvas: HTMLCanvasElement, width: number, height: number):
   canvas.width = physicalWidth
   canvas.height = physicalHeight
   canvas.style.height = `${height}px`
-}
-
-interface PointerAreaProps extends Pick<LanesProps, 'goTo' | 'selectMessage'> {
-  readonly lanes: LanesGeometry
-  readonly children: ComponentChildren
-}
-
-/** A click on the timeline goes to that moment and selects the message there. Hovering describes a message. */
-function PointerArea({ lanes, goTo, selectMessage, children }: PointerAreaProps): JSX.Element {
-  const [pointer, setPointer] = useState<Point>()
-  const message = pointer === undefined ? undefined : lanes.messageAt(pointer)
-
-  return (
-    <div
-      class="canvas"
-      onClick={({ offsetX, offsetY }) => {
-        const clicked = lanes.messageAt([offsetX, offsetY])
-        goTo(lanes.timeAt(offsetX))
-        if (clicked !== undefined) selectMessage?.(clicked)
-      }}
-      onPointerMove={({ offsetX, offsetY }) => setPointer([offsetX, offsetY])}
-      onPointerLeave={() => setPointer(undefined)}
-    >
-      {children}
-      {pointer !== undefined && message !== undefined && <Tooltip message={message} pointer={pointer} lanes={lanes} />}
-    </div>
-  )
-}
-
-interface TooltipProps {
-  readonly message: Message
-  readonly pointer: Point
-  readonly lanes: LanesGeometry
-}
-
-/** Describes the message under the pointer. */
-function Tooltip({ message, pointer: [x, y], lanes }: TooltipProps): JSX.Element {
-  const { width, record } = lanes.view
-  const { from, to, text } = message
-
-  // The tooltip opens toward the middle, so that it stays within the timeline.
-  const side = x > width / 2 ? { right: width - x + 12 } : { left: x + 12 }
-  return (
-    <p class="hint" aria-hidden="true" style={{ top: y + 12, ...side }}>
-      <b>{from === to ? from : `${from} → ${to}`}</b> {text === '' ? 'heartbeat' : text}
-      <small>{transitText(record, message)}</small>
-    </p>
-  )
 }

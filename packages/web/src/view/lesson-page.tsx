@@ -2,19 +2,10 @@ import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { rulesOff } from '../recording/rule-switch.ts'
 import { lessonAfter } from '../session/course.ts'
-import { challengeLink, lessonLink, sourceLink } from '../session/link.ts'
+import { lessonLink } from '../session/link.ts'
 import type { Reading, Shown } from '../session/reading.ts'
-import type { Change } from './change.ts'
-import { finishedLessons, markFinished } from './finished.ts'
+import { Ending, Quiz, StepText, type LessonProps } from './lesson-text.tsx'
 import { Stage } from './stage.tsx'
-import { Prose } from './words.tsx'
-
-interface LessonProps {
-  /** The lesson, and the student's place in it. */
-  readonly reading: Reading
-  /** Runs an action and redraws the page. */
-  readonly change: Change
-}
 
 /** Turns to a page of the lesson, and keeps it in the URL so that a reload returns there. */
 export function turnTo(reading: Reading, page: number): void {
@@ -81,41 +72,23 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   )
 }
 
-function StepText({ step }: Pick<Reading, 'step'>): JSX.Element {
-  return (
-    <>
-      <h1>
-        <Prose text={step.title} />
-      </h1>
-      <p>
-        <Prose text={step.text} />
-      </p>
-      {step.source !== undefined && (
-        <p class="further">
-          <Source of={step.source} />
-        </p>
-      )}
-    </>
-  )
-}
-
 /** The Back and Next buttons. On the last page, Next leads to the next lesson, or to the front page if none is left. */
 function Pager({ reading, change }: LessonProps): JSX.Element {
   const { name, page, lastPage } = reading
   const next = lessonAfter(name)
-  const turn = (by: number) => (): void => change(() => turnTo(reading, page + by))
+  const turn = (by: number): void => change(() => turnTo(reading, page + by))
 
   return (
     <nav class="pager" aria-label="Steps">
       <progress max={lastPage} value={page} aria-label="Progress" />
-      <button type="button" class="button" disabled={page === 0} onClick={turn(-1)}>
+      <button type="button" class="button" disabled={page === 0} onClick={() => turn(-1)}>
         Back
       </button>
       <span>
         {page + 1} / {lastPage + 1}
       </span>
       {page < lastPage ? (
-        <button type="button" class="button primary" onClick={turn(1)}>
+        <button type="button" class="button primary" onClick={() => turn(1)}>
           Next
         </button>
       ) : (
@@ -124,86 +97,5 @@ function Pager({ reading, change }: LessonProps): JSX.Element {
         </a>
       )}
     </nav>
-  )
-}
-
-/** The lesson's multiple-choice question. The right answer finishes the lesson. */
-function Quiz({ reading, change }: LessonProps): JSX.Element {
-  const { text, answers, right: rightIndex, because: explanation } = reading.lesson.question
-  // `answerOrder` has the indexes of `answers`, in the order in which they are displayed.
-  const { name, answer: chosenIndex, answerOrder } = reading
-  const isRight = chosenIndex === rightIndex
-
-  const choose = (i: number): void => {
-    reading.answer = i
-    if (i === rightIndex) markFinished(name)
-  }
-
-  return (
-    <div class="quiz">
-      <h1>
-        <Prose text={text} />
-      </h1>
-      {answerOrder.map((i) => (
-        <button
-          type="button"
-          class={i === chosenIndex ? `button ${isRight ? 'right' : 'wrong'}` : 'button'}
-          aria-pressed={i === chosenIndex}
-          onClick={() => change(() => choose(i))}
-        >
-          <Prose text={answers[i] ?? ''} />
-        </button>
-      ))}
-      {chosenIndex !== undefined && (
-        <p>
-          <b>{isRight ? 'Right.' : 'Not quite.'}</b>{' '}
-          <Prose text={isRight ? explanation : 'Try another answer, or go back and look again.'} />
-        </p>
-      )}
-    </div>
-  )
-}
-
-/** The last page, with links to the challenge, the protocol's paper and the source code. */
-function Ending({ reading: { name, lesson } }: { readonly reading: Reading }): JSX.Element {
-  const { challenge, paper, source } = lesson
-  return (
-    <>
-      <h1>Your turn</h1>
-      <p>
-        <Prose text={challenge.text} />
-      </p>
-      <p>
-        <a class="button" href={challengeLink(name)}>
-          Try the challenge
-        </a>
-      </p>
-      {!finishedLessons().has(name) && (
-        <p class="further">To finish this lesson, answer its question or solve the challenge.</p>
-      )}
-      <p class="further">
-        Paper:{' '}
-        <a href={paper.url} target="_blank" rel="noreferrer">
-          {paper.title}
-        </a>
-        <br />
-        <Source of={source} />
-      </p>
-    </>
-  )
-}
-
-/**
- * A link to the code that a lesson describes. `raft/election.ts#campaign` is displayed as "raft/election.ts, campaign".
- * A leading `../` is left out of the text.
- */
-function Source({ of }: { readonly of: string }): JSX.Element {
-  return (
-    <>
-      Source:{' '}
-      <a href={sourceLink(of)} target="_blank" rel="noreferrer">
-        {of.replace('../', '').replace('#', ', ')}
-      </a>
-    </>
   )
 }

@@ -3,31 +3,30 @@ import type { PictureProps } from '../pictures/picture.ts'
 import type { Recorded } from '../recording/recording.ts'
 import { latest } from '../recording/sorted.ts'
 import { commonTo, groupsOf, QuorumKey } from './quorums.tsx'
-import { Link, round, SchedulerMark, type Ellipse, type Place } from './ring-parts.tsx'
-import { CardMark, placeCards, type CardsProps } from './ring/cards.tsx'
+import { Link, round, SchedulerMark, type Place } from './ring-parts.tsx'
+import { CardMark } from './ring/card-mark.tsx'
+import { placeCards, type CardsProps } from './ring/cards.tsx'
 import { Member, reserveMember, type MemberProps } from './ring/member.tsx'
-import { DotKey, DotMark, dotsOf, LabelMark, placeLabels } from './ring/messages.tsx'
+import { LabelMark, placeLabels } from './ring/labels.tsx'
+import { DotKey, DotMark, dotsOf } from './ring/messages.tsx'
 import { marginOf, outlineOf } from './ring/outline.ts'
 import { Seating } from './ring/seating.ts'
-import { between, distance, Space, square, xy, type Box } from './ring/space.ts'
+import {
+  boundsOf,
+  crowdedFrom,
+  discRadius,
+  phoneEllipse,
+  phoneScale,
+  phoneWidth,
+  type RingSizeProps,
+} from './ring/size.ts'
+import { between, distance, xy } from './ring/geometry.ts'
+import { Space, square } from './ring/space.ts'
 
-/** From this many members on, discs are smaller, and have neither a status text nor cards. */
-const crowdedFrom = 8
-/** The ring's width on a phone, in SVG units. */
-const phoneWidth = 496
-/** Pixels per SVG unit on a phone. */
-const phoneScale = 0.72
-/** The height in pixels of a line of the legend on a phone. */
-const legendLineHeight = 17
-/** The height in SVG units that the top and bottom discs, with their status texts, add to the ring on a phone. */
-const discsHeight = 120
 /** The size of the scheduler's box, in SVG units. */
 const schedulerSize = { width: 112, height: 48 }
 
-interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
-  /** On a phone, the height in pixels that the rest of the picture needs. */
-  readonly below?: number
-}
+type RingProps = RingSizeProps & CardsProps & Pick<MemberProps, 'timerSpan'>
 
 /**
  * Draws the members of a recorded run in a ring, at the moment `at`. Most pictures of a protocol include it. It has:
@@ -121,46 +120,6 @@ export function Ring(props: RingProps): JSX.Element {
       </p>
     </div>
   )
-}
-
-function discRadius(memberCount: number): number {
-  if (memberCount >= crowdedFrom) return 20
-  return memberCount > 5 ? 23 : 27
-}
-
-/** A phone lacks height. The ring gets flatter instead of smaller, so that its text stays readable. */
-function phoneEllipse({ record: { members }, height, scene, below = 290 }: RingProps): Ellipse {
-  // If the lesson's step (`scene`) outlines quorums, the legend needs another line.
-  const freePixels = height - below - (scene?.quorums === undefined ? 0 : legendLineHeight)
-
-  // Find the vertical radius with which the ring just fits. The top member is one radius above the center. With an even
-  // count, another member is as far below it. With an odd count, the lowest two are a little higher.
-  const count = members.length
-  const heightInRadii = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
-  const fittingRadius = (freePixels / phoneScale - discsHeight) / Math.max(1, heightInRadii)
-
-  // The ring is never taller than the usual, `round` one, and never flatter than `radiusMin`.
-  const radiusMin = count > 3 ? 64 : 48
-  const verticalRadius = Math.min(round.axes.y, Math.max(radiusMin, fittingRadius))
-  return { width: phoneWidth, axes: { x: 164, y: verticalRadius } }
-}
-
-/** The area of the drawing: the members with their status texts, and margins for cards. */
-function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box {
-  const sideMargin = isPhone ? 0 : 12
-
-  // A tall picture gets extra space at the top. On a phone, only a ring of five does, because there the top member's
-  // neighbors leave no other place for its card.
-  const hasTopMargin = height >= 500 && (!isPhone || seating.seats.length === 5)
-  const top = hasTopMargin ? -40 : -22
-
-  const lowestMemberY = Math.max(...seating.seats.map((id) => seating.place(id).y))
-  const discAndStatusHeight = isPhone ? 62 : 60
-  const bottom = lowestMemberY + discAndStatusHeight
-
-  // A box is given by its center.
-  const width = seating.ellipse.width + 2 * sideMargin
-  return { x: seating.center.x, y: (top + bottom) / 2, width, height: bottom - top }
 }
 
 /** Keeps labels off a wall, by reserving small squares along it. */

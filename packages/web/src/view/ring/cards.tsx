@@ -6,34 +6,20 @@
 // - `scene` is the current step of a lesson. It is undefined in free play, where there is no lesson.
 // - `part` returns the CSS class of a card that the lesson highlights.
 //
-// `lookAt` returns a member's visible state. `lastLookAt` also does so for a member that is down, with its last state.
+// `lookAt` returns a member's visible state.
 
 import type { NodeId } from 'synod/internal/core'
-import type { JSX } from 'preact'
 import type { PictureProps } from '../../pictures/picture.ts'
-import type { Tally } from '../../recording/lens.ts'
-import { lastLookAt, lookAt, type Call } from '../../recording/recording.ts'
-import { hueOf } from '../hues.ts'
+import { lookAt, type Call } from '../../recording/recording.ts'
+import { ClientHead, Pips, type Card } from './card-mark.tsx'
+import { decisionToTell, outcomeOf, shownCalls } from './client-calls.ts'
 import { dotsOf } from './messages.tsx'
 import type { Seating } from './seating.ts'
-import { between, square, xy, type Box, type Space } from './space.ts'
+import { between } from './geometry.ts'
+import { square, type Box, type Space } from './space.ts'
 
-/** Unless a lesson picks the requests, only the latest few get a card. */
-const clientsMax = 2
 /** A longer line of a client's card is shortened to this many characters. */
 const textMax = 16
-
-export interface Card {
-  /** The member beside which the card stands. */
-  readonly owner: NodeId
-  readonly box: Box
-  readonly classes: string
-  /** The decided value that the card reports, which gives it its color. */
-  readonly value?: string | undefined
-  /** The graphic at the top of the card. The two lines of text follow below it. */
-  readonly head: JSX.Element
-  readonly lines: readonly [string, string]
-}
 
 export interface CardsProps extends PictureProps {
   /**
@@ -103,17 +89,10 @@ function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: numb
     value: status === 'is-ok' ? decision : undefined,
     classes: `${status} ${part('client', `call-${record.calls.indexOf(call)}`)}`,
     head: <ClientHead size={fontSize} />,
+    // The width of the client's symbol and the word "client".
     headWidth: 4.6 * fontSize,
     lines: [shortened(request), shortened(outcome)],
   }
-}
-
-/**
- * Some protocols decide a single value, and tell that decision to every client. Returns the member's decision, or '' if
- * it has not decided yet. For all other protocols, returns undefined.
- */
-function decisionToTell(record: PictureProps['record'], member: NodeId, at: number): string | undefined {
-  return lastLookAt(record, member, at)?.tells
 }
 
 /**
@@ -132,100 +111,6 @@ function messageBoxesOf(props: PictureProps, seating: Seating): readonly Box[] {
   })
 }
 
-/** The client requests that get a card. */
-function shownCalls({ record, at, since: previousStepAt, scene }: PictureProps): readonly Call[] {
-  const { calls } = record
-
-  // A lesson's step may pick the requests itself, by index.
-  const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
-  if (picked !== undefined) return picked.filter((call) => call.at <= at)
-
-  // Otherwise a request is shown if it still waits, or has ended since the previous step.
-  const isCurrent = (call: Call): boolean =>
-    call.ended === undefined || (call.ended.at > previousStepAt && !isMereInput(call))
-
-  // In free play, any request to a protocol that decides a single value is shown, so that its card can tell the
-  // decision.
-  const isFreePlay = scene === undefined
-  const getsDecision = ({ node }: Call): boolean => isFreePlay && decisionToTell(record, node, at) !== undefined
-
-  return calls.filter((call) => call.at <= at && (isCurrent(call) || getsDecision(call))).slice(-clientsMax)
-}
-
-/** Whether a request only gave a member its input. Such a request is acknowledged at once, and has no result. */
-function isMereInput({ at: startedAt, ended }: Call): boolean {
-  return ended !== undefined && ended.at <= startedAt && ended.how === 'ok' && ended.told === undefined
-}
-
-/** The CSS class and the last line of a client's card. */
-function outcomeOf({ ended }: Call, at: number, decision: string | undefined): readonly [status: string, text: string] {
-  // A request that was acknowledged still waits while its member has not decided.
-  const awaitsDecision = ended?.how === 'ok' && decision === ''
-  if (ended === undefined || ended.at > at || awaitsDecision) return ['is-open', 'waiting']
-
-  if (ended.how !== 'ok')
-    return ['is-failed', { rejected: 'rejected', unknown: 'no reply', unsent: 'not sent' }[ended.how]]
-
-  // `told` is the result of a read. A stale read has missed a confirmed write, so it is shown as a failure.
-  return [ended.isStale === true ? 'is-failed' : 'is-ok', `told: ${decision ?? ended.told ?? 'ok'}`]
-}
-
 function shortened(text: string): string {
   return text.length > textMax ? `${text.slice(0, textMax - 1)}…` : text
-}
-
-/** The symbol for a client, around the origin. */
-export function Figure({ transform }: { readonly transform: string }): JSX.Element {
-  return <path class="client-figure" transform={transform} d="M-6 6a6 6 0 0 1 12 0zM0-1a3.2 3.2 0 1 1 .1 0z" />
-}
-
-function ClientHead({ size }: { readonly size: number }): JSX.Element {
-  return (
-    <>
-      <Figure transform={`translate(${-1.6 * size} 0)`} />
-      <text x={0.6 * size} y="0.35em">
-        client
-      </text>
-    </>
-  )
-}
-
-/** A small circle for each vote that is needed. Those that have been counted show the voter's name. */
-function Pips({ tally: { from, needed }, size }: { readonly tally: Tally; readonly size: number }): JSX.Element {
-  const count = Math.max(needed, from.length)
-  return (
-    <>
-      {Array.from({ length: count }, (_, i) => (
-        <g
-          class={i < from.length ? 'pip is-counted' : 'pip'}
-          transform={`translate(${(i - (count - 1) / 2) * size} 0)`}
-        >
-          <circle r={size / 2 - 1} />
-          <text y="0.33em">{from[i]}</text>
-        </g>
-      ))}
-    </>
-  )
-}
-
-/** Draws a card that has been placed. */
-export function CardMark({ card: { box, classes, value, head, lines } }: { readonly card: Card }): JSX.Element {
-  // The card is a little smaller than its box, which leaves a gap between neighboring cards.
-  const width = box.width - 4
-  const height = box.height - 4
-
-  return (
-    <g
-      class={`ring-card ${classes}`}
-      style={value === undefined ? {} : { '--hue': hueOf(value) }}
-      transform={`translate(${xy(box)})`}
-    >
-      <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="7" />
-      <g transform={`translate(0 ${-0.29 * height})`}>{head}</g>
-      <text y="0.45em">{lines[0]}</text>
-      <text class="outcome" y="1.6em">
-        {lines[1]}
-      </text>
-    </g>
-  )
 }

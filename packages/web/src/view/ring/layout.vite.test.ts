@@ -1,13 +1,27 @@
 import { expect, test } from 'vitest'
 import { round } from '../ring-parts.tsx'
-import { placeLabels, type Dot } from './messages.tsx'
+import { placeLabels } from './labels.tsx'
+import type { Dot } from './messages.tsx'
 import { neighbors, Seating } from './seating.ts'
-import { crosses, Space } from './space.ts'
+import { crosses } from './geometry.ts'
+import { Space } from './space.ts'
 
 // The geometry of the playground's ring of members: the walls that show a partition, and the labels of the messages
 // in flight (the dots).
 
 const fontSize = 13
+const origin = { x: 0, y: 0 }
+
+/** A dot at the origin, for a message from a to b. */
+function dotAtOrigin(name: string, kind: Dot['message']['kind'], shape: Dot['shape']): Dot {
+  const message = { kind, text: '', from: 'a', to: 'b', sent: 0, arrives: 1, isMissed: false }
+  return { message, name, start: origin, place: origin, hue: '', shape, isLit: false }
+}
+
+/** A flat strip around the origin, which has space for one label on each side of it. */
+function spaceForTwoLabels(): Space {
+  return new Space({ ...origin, width: 300, height: 24 }, fontSize)
+}
 
 // `ab|cde` means that a and b are cut off from c, d and e.
 test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|bde', 'ad|be|cfg'])(
@@ -15,7 +29,8 @@ test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|b
   (partition) => {
     const members = partition.replaceAll('|', '').split('').toSorted()
     const pairs = members.flatMap((one, i) => members.slice(i + 1).map((other) => [one, other] as const))
-    const cut = pairs.filter((pair) => !partition.split('|').some((side) => pair.every((id) => side.includes(id))))
+    const sideOf = (member: string): string | undefined => partition.split('|').find((side) => side.includes(member))
+    const cut = pairs.filter(([one, other]) => sideOf(one) !== sideOf(other))
 
     const cutLinks = new Set(cut.map((pair) => pair.join('>')))
     const discRadius = 27
@@ -35,21 +50,10 @@ test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|b
 )
 
 test('a message without space for a label is named in the legend', () => {
-  const place = { x: 0, y: 0 }
-  const message = { kind: 'asks', text: '', from: 'a', to: 'b', sent: 0, arrives: 1, isMissed: false } as const
   const names = Array.from({ length: 9 }, (_, i) => `prepare ${i}`)
-  const dots = names.map((name): Dot => ({
-    message,
-    name,
-    start: place,
-    place,
-    hue: '',
-    shape: 'request',
-    isLit: false,
-  }))
+  const dots = names.map((name) => dotAtOrigin(name, 'asks', 'request'))
 
-  // All dots are at one point in a flat strip, which has space for one label on each side.
-  const { labels, legend } = placeLabels(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
+  const { labels, legend } = placeLabels(dots, spaceForTwoLabels())
 
   expect(labels.map(({ dot }) => dot.name)).toEqual(names.slice(0, 2))
   // These dots all look the same, so the legend adds the link to each name.
@@ -57,19 +61,9 @@ test('a message without space for a label is named in the legend', () => {
 })
 
 test('small dots share one entry in the legend', () => {
-  const place = { x: 0, y: 0 }
-  const message = { kind: 'other', text: '', from: 'a', to: 'b', sent: 0, arrives: 1, isMissed: false } as const
-  const dots = ['heartbeat', 'round 2', 'heartbeat'].map((name): Dot => ({
-    message,
-    name,
-    start: place,
-    place,
-    hue: '',
-    shape: 'small',
-    isLit: false,
-  }))
+  const dots = ['heartbeat', 'round 2', 'heartbeat'].map((name) => dotAtOrigin(name, 'other', 'small'))
 
-  const { legend } = placeLabels(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
+  const { legend } = placeLabels(dots, spaceForTwoLabels())
 
   expect([...legend.keys()]).toEqual(['heartbeat or round 2'])
 })

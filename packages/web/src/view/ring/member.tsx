@@ -15,7 +15,8 @@ import { Disc, lineHeight, type Place } from '../ring-parts.tsx'
 import { statusText } from '../status-text.ts'
 import { edgeHeight, marginOf } from './outline.ts'
 import type { Seating } from './seating.ts'
-import { square, xy, type Space } from './space.ts'
+import { xy } from './geometry.ts'
+import { square, type Space } from './space.ts'
 
 /** A status with more characters would overlap that of the next member, so only the role is shown. */
 const statusLengthMax = 20

@@ -3,7 +3,7 @@
 import type { NodeId } from 'synod/internal/core'
 import type { Place } from '../ring-parts.tsx'
 import { neighbors, type Seating } from './seating.ts'
-import { between, distance, normal, shifted, xy } from './space.ts'
+import { between, distance, normal, shifted, xy } from './geometry.ts'
 
 /** The distance of an outline from the centers of its members. The second outline (`index` 1) is wider. */
 export function marginOf({ radius }: Seating, index: number): number {

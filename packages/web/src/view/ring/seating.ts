@@ -1,7 +1,7 @@
 import type { NodeId } from 'synod/internal/core'
 import { isCut, sides } from '../../recording/faults.ts'
 import { centerOf, placeOf, type Ellipse, type Line, type Place } from '../ring-parts.tsx'
-import { between, crosses, distance, normal, shifted } from './space.ts'
+import { between, crosses, distance, normal, shifted } from './geometry.ts'
 
 /** How far a wall reaches out of the ring. */
 const wallReach = 40

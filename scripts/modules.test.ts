@@ -1,0 +1,41 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { modules, platformModules, serverModules } from './modules.ts'
+import { differingModules, filesOf, type ModuleConfig } from './tidy.ts'
+
+// The tables in modules.ts say which folder may import which. They must match the project, and allow no cycle.
+
+const root = join(import.meta.dirname, '..')
+const files = filesOf(root)
+
+test('compiler and linter agree on which module may import which', () => {
+  const configs = files.flatMap(({ path, text }) => {
+    const [, module] = /^packages\/synod\/src\/([^/]+)\/tsconfig\.json$/.exec(path) ?? []
+    return module === undefined ? [] : [[module, JSON.parse(text) as ModuleConfig] as const]
+  })
+  expect(differingModules(modules, platformModules, Object.fromEntries(configs))).toEqual([])
+})
+
+test("the linter's table names every folder of the server", () => {
+  const folders = new Set(files.flatMap(({ path }) => /^packages\/server\/src\/([^/]+)\//.exec(path)?.slice(1) ?? []))
+  expect(Object.keys(serverModules).toSorted()).toEqual([...folders].toSorted())
+})
+
+test('no source file of the server escapes the import rules, except its entry point', () => {
+  const paths = files.map(({ path }) => path)
+
+  const outsideFolders = paths.filter((path) => /^packages\/server\/src\/[^/]+\.ts$/.test(path))
+
+  expect(outsideFolders).toEqual(['packages/server/src/main.ts'])
+})
+
+test('a folder of the server may import only folders that the table lists before it', () => {
+  const layers = Object.keys(serverModules)
+
+  const upward = Object.entries(serverModules).flatMap(([folder, allowed]) => {
+    const below = new Set(layers.slice(0, layers.indexOf(folder)))
+    return allowed.filter((other) => !below.has(other)).map((other) => `${folder} imports ${other}`)
+  })
+
+  expect(upward).toEqual([])
+})

@@ -1,0 +1,139 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { entryPointsOf } from './api/surface.ts'
+import { filesOf, type SourceFile } from './tidy.ts'
+
+// The manifests and READMEs of the published packages agree with each other, with the manual and with the root package.
+
+const root = join(import.meta.dirname, '..')
+const files = filesOf(root)
+
+/** The files behind one entry of `exports` in a package.json: the source, and what is built from it. */
+interface Target {
+  readonly '@synod/source': string
+  readonly default: string
+}
+
+interface Manifest {
+  readonly name: string
+  readonly version: string
+  readonly files?: readonly string[]
+  readonly bin?: Readonly<Record<string, string>>
+  readonly dependencies?: Readonly<Record<string, string>>
+  readonly peerDependencies?: Readonly<Record<string, string>>
+  readonly exports?: Readonly<Record<string, string | null | (Target & { readonly browser?: Target })>>
+}
+
+function manifest(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8')) as Manifest
+}
+
+/** The folders of the packages that are published to npm. */
+const published = ['packages/synod', 'packages/client', 'packages/server']
+const library = manifest('packages/synod')
+
+const allEntries = published.flatMap((folder) => entryPointsOf(join(root, folder)))
+
+/** The names that the entry points export from api/legacy, as `voting from synod`. A scope's `@` is dropped. */
+function legacyExports(): string[] {
+  return allEntries.flatMap(({ folder, file: entryFile, specifier }) => {
+    const legacyPath = join(folder, 'src/api/legacy', `${entryFile}.ts`)
+    const legacyFile = files.find(({ path }) => join(root, path) === legacyPath)
+    const reexports = legacyFile?.text.matchAll(/(\w+) \} from/g) ?? []
+    return Array.from(reexports, ([, name]) => `${name} from ${specifier.replace(/^@/, '')}`)
+  })
+}
+
+/** The names that a file imports from Synod's packages, in the same form as `legacyExports`. */
+function synodImportsIn({ text }: SourceFile): string[] {
+  const statements = Array.from(text.matchAll(/import (?:type )?\{([^}]*)\} from '@?(synod[^']*)'/g))
+  return statements.flatMap(([, list = '', from]) => {
+    const names = list.split(',').map((item) => /(?:type )?(\w+)/.exec(item)?.[1])
+    return names.map((name) => `${name} from ${from}`)
+  })
+}
+
+describe('the published packages', () => {
+  test.each(published)('%s lists every entry point in its README', (folder) => {
+    const readme = readFileSync(join(root, folder, 'README.md'), 'utf8')
+    const specifiers = entryPointsOf(join(root, folder)).map(({ specifier }) => specifier)
+
+    expect(specifiers.filter((specifier) => !readme.includes(specifier))).toEqual([])
+  })
+
+  test('appear in examples and pages without legacy or internal names', () => {
+    const legacy = legacyExports()
+    const imported = files
+      .filter(({ path }) => path.startsWith('examples/') || path.endsWith('.md'))
+      .flatMap(synodImportsIn)
+
+    // Both searches find something, so the last check is meaningful.
+    expect(legacy).toContain('voting from synod')
+    expect(imported).toContain('replicate from synod')
+    expect(imported.filter((one) => legacy.includes(one) || one.includes('/internal/'))).toEqual([])
+  })
+
+  test('share one version number, which the change log and the README mention', () => {
+    const { version } = library
+    for (const folder of [...published, 'packages/web', 'bench', 'examples']) {
+      const { version: own, dependencies, peerDependencies } = manifest(folder)
+      expect(own, folder).toBe(version)
+      const ours = Object.entries({ ...dependencies, ...peerDependencies }).filter(([name]) =>
+        /^(@synod\/|synod$)/.test(name),
+      )
+      for (const [name, wanted] of ours) expect(wanted, `${name} in ${folder}`).toBe(version)
+    }
+    const changes = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
+    expect(changes).toContain(`\n## ${version}`)
+    expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(version)
+  })
+
+  test.each(published)('%s carries the licence', (folder) => {
+    expect(readFileSync(join(root, folder, 'LICENSE'), 'utf8')).toBe(readFileSync(join(root, 'LICENSE'), 'utf8'))
+  })
+})
+
+// An installation from git gets the root package, which must therefore offer all that the published ones do.
+describe('the root package', () => {
+  const rootManifest = manifest('.')
+  const server = manifest('packages/server')
+
+  /** Converts a path in the manifest of `folder` to the path from the root. */
+  const pathFromRoot = (folder: string, path: string): string => path.replace('./', `./${folder}/`)
+  const targetFromRoot = (folder: string, { '@synod/source': source, default: built }: Target): Target => ({
+    '@synod/source': pathFromRoot(folder, source),
+    default: pathFromRoot(folder, built),
+  })
+
+  test('exports the library, the client and the server', () => {
+    const libraryExports = Object.entries(library.exports ?? {}).map(([name, target]) => {
+      if (typeof target === 'string' || target === null) return [name, target]
+      const inBrowsers =
+        target.browser === undefined ? {} : { browser: targetFromRoot('packages/synod', target.browser) }
+      return [name, { ...inBrowsers, ...targetFromRoot('packages/synod', target) }]
+    })
+    const serverExport = (name: string): Target => targetFromRoot('packages/server', server.exports?.[name] as Target)
+
+    expect(rootManifest.exports).toEqual({
+      ...Object.fromEntries(libraryExports),
+      './client': './packages/synod/aliases/client.js',
+      './server': serverExport('.'),
+      './server/testing': serverExport('./testing'),
+    })
+  })
+
+  test("has the server's command", () => {
+    expect(rootManifest.bin).toEqual({ synod: pathFromRoot('packages/server', server.bin?.['synod'] ?? '') })
+  })
+
+  test("has the server's dependencies, counting itself as the library", () => {
+    const available = { ...rootManifest.dependencies, [library.name]: library.version }
+
+    expect(available).toEqual({ ...server.dependencies, ...server.peerDependencies })
+  })
+
+  test("has the library's name and version", () => {
+    expect(rootManifest).toMatchObject({ name: library.name, version: library.version })
+  })
+})

@@ -1,0 +1,111 @@
+import { describe, expect, test } from 'vitest'
+import {
+  bannedWords,
+  deadTestdata,
+  differingModules,
+  incompleteProtocols,
+  isCode,
+  longFiles,
+  realmBoundChecks,
+  registryAddresses,
+  vagueName,
+  type ModuleConfig,
+  type SourceFile,
+} from './tidy.ts'
+
+// Each check in tidy.ts finds a defect that is planted in a small made-up file. A check that reports nothing for the
+// real project is therefore known to work.
+
+function file(path: string, text = ''): SourceFile {
+  return { path, text }
+}
+
+describe('a planted defect is found:', () => {
+  test('unfinished work, and a path of one machine', () => {
+    // The banned texts are assembled from pieces, so that this file passes the check itself.
+    const words = 'TO-DO FIX-ME'.replaceAll('-', '').split(' ')
+    for (const word of words) expect(bannedWords(file('a.ts', `x\n// ${word}: later`))).toEqual([`a.ts:2: ${word}`])
+    expect(bannedWords(file('a.ts', `import '${['', 'work', 'x.ts'].join('/')}'`))).toHaveLength(1)
+    expect(bannedWords(file('a.ts', '// the work is done, see work/x.ts'))).toEqual([])
+    expect(bannedWords(file('testdata/a.txt', words.join(' ')))).toEqual([])
+  })
+
+  test('a type check that depends on the realm', () => {
+    const found = (text: string, path = 'packages/client/src/a.ts'): number => realmBoundChecks(file(path, text)).length
+
+    for (const name of ['Error', 'TypeError', 'Uint8Array', 'Map', 'Promise'])
+      expect(found(`a instanceof ${name}`)).toBe(1)
+    expect(found('prototype !== Object.prototype')).toBe(1)
+    expect(found('Date.prototype === prototype')).toBe(1)
+    expect(found('[Object.prototype, null].includes(prototype)')).toBe(1)
+    expect(found('a instanceof DiskError || a instanceof Settings')).toBe(0)
+    expect(found('a instanceof Error', 'packages/client/src/a.test.ts')).toBe(0)
+  })
+
+  test('a long file', () => {
+    expect(longFiles([file('a.ts', 'x\n'.repeat(500))])).toEqual([])
+    expect(longFiles([file('a.ts', 'x\n'.repeat(501))])).toEqual(['a.ts has 501 lines'])
+    expect(longFiles([file('testdata/a.mjs', 'x\n'.repeat(501))])).toEqual([])
+  })
+
+  test('a name that says nothing', () => {
+    const paths = ['src/utils.ts', 'src/helpers/a.ts', 'src/types.ts', 'src/utils.test.ts']
+    for (const path of paths) expect(vagueName(file(path)), path).toHaveLength(1)
+    expect(vagueName(file('src/type-check.ts'))).toEqual([])
+  })
+
+  test('dead test data', () => {
+    const data = [file('p/testdata/a.txt'), file('p/testdata/deep/b.txt'), file('p/testdata/README.md')]
+    const deadA = 'p/testdata/a.txt: no test reads it'
+    const deadB = 'p/testdata/deep/b.txt: no test reads it'
+    const deadDespite = (path: string, text: string): string[] => deadTestdata([...data, file(path, text)])
+
+    expect(deadTestdata(data)).toEqual([deadA, deadB])
+    expect(deadDespite('p/src/x.test.ts', "open('../testdata/a.txt')")).toEqual([deadB])
+    expect(deadDespite('p/src/x.test.ts', "read('../testdata/')")).toEqual([])
+    // Neither a comment nor a test of another package counts as a reader.
+    expect(deadDespite('p/src/x.test.ts', '// ../testdata/ is not read')).toEqual([deadA, deadB])
+    expect(deadDespite('q/src/x.test.ts', "read('../testdata/')")).toEqual([deadA, deadB])
+  })
+
+  test('a protocol without one of its parts', () => {
+    const parts = ['README.md', 'index.ts', 'messages.ts', 'invariants.ts', 'codec.ts', 'x.test.ts']
+    const whole = parts.map((part) => file(`packages/synod/src/protocols/x/${part}`))
+    expect(incompleteProtocols(whole, ['./x'])).toEqual([])
+    expect(incompleteProtocols(whole, ['.'])).toEqual(['protocols/x has no the export ./x'])
+    for (const [i, part] of parts.entries()) {
+      const found = incompleteProtocols(whole.toSpliced(i, 1), ['./x'])
+      expect(found, part).toEqual([`protocols/x has no ${part.endsWith('.test.ts') ? 'a test' : part}`])
+    }
+  })
+
+  test("a tsconfig.json that disagrees with the linter's table of modules", () => {
+    const allowedImports = { core: [], store: ['core'], grpc: ['core'] }
+    const mayUseNode = ['grpc']
+    const found = (configs: Record<string, ModuleConfig>): number =>
+      differingModules(allowedImports, mayUseNode, configs).length
+
+    const importsNothing = { references: [] }
+    const importsCore = { references: [{ path: '../core' }] }
+    const importsCoreAndNode = { compilerOptions: { types: ['node'] }, ...importsCore }
+    const correct = { core: importsNothing, store: importsCore, grpc: importsCoreAndNode }
+
+    expect(found(correct)).toBe(0)
+    expect(found({ ...correct, store: importsNothing }), 'a missing reference').toBe(1)
+    expect(found({ ...correct, core: importsCore }), 'an extra reference').toBe(1)
+    expect(found({ ...correct, store: importsCoreAndNode }), 'forbidden Node.js types').toBe(1)
+    expect(found({ core: importsNothing, store: importsCore }), 'a missing module').toBe(1)
+    expect(found({ ...correct, cellar: importsNothing }), 'an extra module').toBe(1)
+  })
+
+  test('a lockfile that names its registry', () => {
+    expect(registryAddresses('"resolved": "https://registry.example/a.tgz",')).toHaveLength(1)
+    expect(registryAddresses('"resolved": "packages/server",')).toEqual([])
+  })
+})
+
+test('neither test data nor Markdown counts as code', () => {
+  expect(isCode(file('a.ts'))).toBe(true)
+  expect(isCode(file('testdata/a.mjs'))).toBe(false)
+  expect(isCode(file('a.md'))).toBe(false)
+})
