@@ -5,11 +5,15 @@ import { method } from '../proto/interface.ts'
 import type { Method } from '../proto/interface.ts'
 import type { DecodedRequest, MessageName, MethodPath, UnaryPath } from '../proto/message-types.ts'
 import { methods } from '../proto/schema.ts'
+import { moveLeader } from './cluster/move-leader.ts'
+import { range } from './kv/kv-reads.ts'
 import { RangeStream } from './kv/range-stream.ts'
 import { KeepAlive } from './lease/keep-alive.ts'
 import { loadReport } from './load/load-service.ts'
 import { ElectionObserver } from './locks/election-observer.ts'
+import { hashAll, hashKv } from './maintenance/hash-service.ts'
 import { SnapshotStream } from './maintenance/snapshot-stream.ts'
+import { status } from './maintenance/status-service.ts'
 import { ReflectionStream } from './reflection-stream.ts'
 import type { Rpc, StreamRow, UnaryRow } from './rpc-row.ts'
 import {
@@ -96,7 +100,7 @@ const table: Table = {
       right: 'keys',
       servedBy: 'all',
       check: 'local',
-      handler: kv.range,
+      handler: range,
       json: ['kv/range'],
       isSheddable: true,
       summary: ofKeys,
@@ -266,7 +270,7 @@ const table: Table = {
       servedBy: 'all',
       check: 'local',
       reportsRepair: true,
-      handler: maintenance.status,
+      handler: status,
       json: ['maintenance/status'],
       summary: methodOnly,
     },
@@ -280,14 +284,14 @@ const table: Table = {
     Hash: {
       ...rootRead,
       check: 'local',
-      handler: maintenance.hashAll,
+      handler: hashAll,
       json: ['maintenance/hash'],
       summary: methodOnly,
     },
     HashKV: {
       ...rootRead,
       check: 'local',
-      handler: maintenance.hashKv,
+      handler: hashKv,
       json: ['maintenance/hashkv'],
       summary: methodOnly,
     },
@@ -303,7 +307,7 @@ const table: Table = {
     MoveLeader: {
       ...rootWrite,
       check: 'local',
-      handler: cluster.moveLeader,
+      handler: moveLeader,
       json: ['maintenance/transfer-leadership'],
       summary: ({ target }) => ofMember({ id: target }),
     },

@@ -26,8 +26,11 @@ const alone = { errors: [noLeader], refused: true, ready: false }
 /** What health checks and clients see after the next tick. */
 async function afterTick(): Promise<object> {
   node.etcd.leader.probeIfNeeded()
-  const { errors = [] } = Object(await client.call('Maintenance/Status', {}))
-  const { error } = Object(await client.call('KV/Range', { key: 'aw==', serializable: true }, { hasleader: 'true' }))
+
+  const { errors = [] } = (await client.call('Maintenance/Status', {})) as { errors?: string[] }
+  // With the `hasleader` metadata, even a serializable read is refused if the member has no leader.
+  const read = await client.call('KV/Range', { key: btoa('k'), serializable: true }, { hasleader: 'true' })
+  const { error } = read as { error?: { message: string } }
   const ready = await fetch(`http://127.0.0.1:${node.port}/readyz`)
   return { errors, refused: error?.message === noLeader, ready: ready.ok }
 }

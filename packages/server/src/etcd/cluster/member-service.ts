@@ -1,28 +1,27 @@
 import { randomBytes } from 'node:crypto'
-import { isJoint, Rejected } from 'synod/internal/core'
-import type { EngineStatus, Failure, Membership, MembershipChange, NodeId } from 'synod/internal/core'
+import { Rejected } from 'synod/internal/core'
+import type { Failure, Membership, MembershipChange, NodeId } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
-import { conditions, isHealthy, readContact, writeContact, writeContactWithKey } from 'synod/internal/member'
-import { primaryOf } from 'synod/internal/protocols/pbft'
+import { writeContact, writeContactWithKey } from 'synod/internal/member'
 import { addedKeyProblem } from 'synod/internal/runtime'
 import { parseAddress } from '../../config/addresses.ts'
 import { UsageError } from '../../base/exit.ts'
 import { hexadecimal, memberWithKey } from '../../base/identity.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
-import { noBytes } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import { failCall, refuse } from '../failures.ts'
-import { badKey, badTransferee, invalidUrls, memberNotFound, notLeader, slowTransfer, urlTaken } from '../statuses.ts'
+import { badKey, invalidUrls, memberNotFound, urlTaken } from '../statuses.ts'
 import { readLinearizable } from '../reads.ts'
 
-// The handlers of etcdserverpb.Cluster, and of MoveLeader. The API has member IDs as 64-bit integers, and the engine as
-// hexadecimal strings. A `contact` is a member's encoded metadata, such as its name and URLs.
+// The handlers of etcdserverpb.Cluster. The API has member IDs as 64-bit integers, and the engine as hexadecimal
+// strings. A `contact` is a member's encoded metadata, such as its name and URLs.
 
 type Parts = Needs<'config' | 'member' | 'responses'>
 
-/** How often a waiting call checks whether its change has taken effect. */
-const pollMs = 20
+/** How often a strict MemberAdd checks whether the new member votes. */
+const voterPollMs = 20
+
 /**
  * With `--strict-add`, MemberAdd normally responds only when the new member votes. A client that sets this metadata to
  * `decided` gets the response as soon as the change commits. `synod member add` needs that: it prints how to start the
@@ -37,8 +36,6 @@ const urlsMax = 8
 const urlLengthMax = 256
 /** As in etcd, the header of a response about members has no revision. */
 const noRevision = 0
-/** How long MoveLeader waits for the new leader, in election timeouts. */
-const transferTimeoutInElections = 3
 
 /**
  * Lists the members. A linearizable request gets the committed membership. Any other gets the newest membership in the
@@ -70,6 +67,7 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
     const answer = (members: readonly Member[]): void =>
       call.respond(etcd.responses.encode('MemberAddResponse', { member: added, members }, noRevision))
 
+    // `membership` is the one that this change has produced. After a wait, the current one is reported instead.
     const strict = etcd.config.strictAdd && call.metadata(answerWhenHeader) !== 'decided'
     if (strict && type === 'addVoter') waitUntilVoter(etcd, call, id, () => answer(etcd.member.members()))
     else answer(etcd.member.members(membership))
@@ -116,7 +114,7 @@ function waitUntilVoter(etcd: Parts, call: Unary, id: NodeId, answer: () => void
   if (voters.includes(id)) return answer()
   if (!learners.includes(id)) return refuse(call, memberNotFound)
 
-  setTimeout(() => waitUntilVoter(etcd, call, id, answer), pollMs).unref()
+  setTimeout(() => waitUntilVoter(etcd, call, id, answer), voterPollMs).unref()
 }
 
 export function remove(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -158,32 +156,6 @@ function respondWithMembers(etcd: Parts, call: Unary, membership?: Membership): 
   call.respond(etcd.responses.encode('MemberListResponse', { members: etcd.member.members(membership) }, noRevision))
 }
 
-/** Responds when the target has become the leader. As in etcd, only the leader accepts this call. */
-export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const target = hexadecimal(decode('MoveLeaderRequest', message).target)
-  const { replica, identity } = etcd.member
-  if (!replica.status.leading) return refuse(call, notLeader)
-
-  const { voters } = replica.status.committedMembership
-  if (!voters.includes(target)) return refuse(call, badTransferee)
-
-  if (target !== identity.self && !replica.transfer(target))
-    return refuse(call, badTransferee, explainFailedTransfer(etcd, target))
-
-  const deadline = performance.now() + transferTimeoutInElections * etcd.config.electionTimeout
-  const poll = (): void => {
-    if (call.cancelled) return
-    // The response is empty, without even a header, as in etcd.
-    if (replica.status.leader === target) return call.respond(noBytes)
-
-    // `refuse` would tell the client that nothing has happened, but the target may still take over later.
-    if (performance.now() > deadline) return call.fail(slowTransfer.code, slowTransfer.message)
-
-    setTimeout(poll, pollMs).unref()
-  }
-  poll()
-}
-
 /**
  * Whether a change was rejected because another member has the same URL. The engine uses the code `exists` for both a
  * duplicate URL and a duplicate ID, so only its message tells them apart. kubeadm needs the difference: when it retries
@@ -193,27 +165,6 @@ function isUrlTaken(failure: Failure): boolean {
   return (
     failure instanceof Rejected && failure.detail.code === 'exists' && failure.message.includes('is the address of')
   )
-}
-
-/** Says why leadership cannot move to `target`, or returns undefined if no reason is known. */
-function explainFailedTransfer({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
-  const condition = replica.health.view().members.find(({ id }) => id === target)?.condition
-  if (condition !== undefined && !isHealthy(condition)) {
-    const { name } = readContact(replica.status.membership.contacts[target])
-    return `member ${name || target} ${conditions[condition].text}: fix it first, or choose a healthy voter`
-  }
-
-  return faultModel.isByzantine ? describeNextPrimary(replica.status) : undefined
-}
-
-/** In PBFT, the leader (the "primary") cannot be chosen: each new term passes the role to the next replica in order. */
-function describeNextPrimary({ term, membership }: EngineStatus): string {
-  // During a membership change, which is when a membership is "joint", the order is still that of the old voters.
-  const replicas = isJoint(membership) ? membership.outgoing : membership.voters
-  const next = primaryOf({ replicas }, term + 1)
-  const { name } = readContact(membership.contacts[next])
-  const nameSuffix = name === '' ? '' : ` (${name})`
-  return `with PBFT, leadership rotates, and the next one is ${next}${nameSuffix}`
 }
 
 /** Parses one or more `http://host:port` URLs and removes duplicates. Returns undefined if they are invalid. */

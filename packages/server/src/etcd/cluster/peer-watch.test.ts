@@ -80,5 +80,6 @@ test('a removed member is forgotten', () => {
   watch.keepOnly(simpleMembership(['a', 'b']))
 
   // An unknown peer counts as silent since the start.
-  expect([watch.silence('b'), watch.silence('c')]).toEqual([0, 1000])
+  expect(watch.silence('c')).toBe(1000)
+  expect(watch.silence('b')).toBe(0)
 })

@@ -63,7 +63,8 @@ export class AutoCompactor {
     this.ticksSinceCompaction++
 
     const revision = this.dueRevision()
-    if (revision !== undefined && this.member.replica.status.leading && !this.proposing) this.compact(revision)
+    const mayPropose = !this.proposing && this.member.replica.status.leading
+    if (revision !== undefined && mayPropose) this.compact(revision)
 
     this.notedRevisions.push(this.member.store.revision)
     if (this.notedRevisions.length > this.ticksPerPeriod) this.notedRevisions.shift()

@@ -9,9 +9,9 @@ import type { Json } from '../../../test/conformance/transcript.ts'
 // Goal: a streamed range equals KV/Range's, despite concurrent writes. Method: both are called over a real connection,
 // and the parts are merged as etcd's .proto file specifies.
 
-interface Range {
-  readonly header?: object
-  readonly kvs?: readonly { readonly key: string }[]
+type Range = {
+  readonly header?: Json
+  readonly kvs?: readonly { readonly key: string; readonly value?: string }[]
   readonly more?: boolean
   readonly count?: string
 }
@@ -32,18 +32,22 @@ function connected(node: OneNode): EtcdClient {
   return client
 }
 
-/** Returns the stream's responses, followed by its status. Calls `between` after each response. */
-async function streamRange(client: EtcdClient, request: Json, between = (): void => {}): Promise<(Range | Ended)[]> {
+/** Reads a stream to its end. Returns its responses and its final status. Calls `afterPart` after each response. */
+async function streamRange(
+  client: EtcdClient,
+  request: Json,
+  afterPart = (): void => {},
+): Promise<{ parts: Range[]; code: number }> {
   const stream = client.stream('KV/RangeStream')
   stream.send(request)
 
-  const responses: (Range | Ended)[] = []
-  for (let next = await stream.next(); next !== undefined; next = await stream.next()) {
-    responses.push(next instanceof Ended ? next : (Object(next) as { rangeResponse: Range }).rangeResponse)
-    if (next instanceof Ended) break
-    between()
+  const parts: Range[] = []
+  for (;;) {
+    const next = await stream.next()
+    if (next instanceof Ended) return { parts, code: next.code }
+    parts.push((next as { rangeResponse: Range }).rangeResponse)
+    afterPart()
   }
-  return responses
 }
 
 test.each([
@@ -63,16 +67,16 @@ test.each([
   const request = { ...all, ...options }
 
   const whole = await client.call('KV/Range', request)
-  const responses = await streamRange(client, request)
+  const { parts, code } = await streamRange(client, request)
 
-  expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
-
-  const parts = responses as Range[]
-  const last = parts.at(-1)
+  expect(code).toBe(grpcCodes.ok)
   // Only the last part has the header, `more` and `count`.
-  expect(parts.slice(0, -1).every((part) => Object.keys(part).join() === 'kvs')).toBe(true)
+  for (const part of parts.slice(0, -1)) expect(Object.keys(part)).toEqual(['kvs'])
+
+  // The client leaves an empty list out of a response.
   const kvs = parts.flatMap((part) => part.kvs ?? [])
-  expect({ ...last, ...(kvs.length > 0 ? { kvs } : {}) }).toEqual(whole)
+  const merged = { ...parts.at(-1), kvs: kvs.length > 0 ? kvs : undefined }
+  expect(merged).toEqual(whole)
 })
 
 test('writes and a slow client do not affect the result, and large values produce many responses', async () => {
@@ -80,17 +84,18 @@ test('writes and a slow client do not affect the result, and large values produc
   fill(node, { count: 40, bytes: 400_000 })
   const client = connected(node)
 
-  // After each response, overwrite every key with a short value.
-  const responses = await streamRange(client, all, () => fill(node, { count: 40, bytes: 5 }))
+  const overwriteWithShortValues = (): void => fill(node, { count: 40, bytes: 5 })
+  const { parts, code } = await streamRange(client, all, overwriteWithShortValues)
 
-  expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
-  expect(responses.length).toBeGreaterThan(10)
-  const kvs = (responses as Range[]).flatMap((part) => part.kvs ?? [])
-  expect(kvs).toHaveLength(40)
+  expect(code).toBe(grpcCodes.ok)
+  expect(parts.length).toBeGreaterThan(10)
   // An empty store has revision 1, so 41 is the revision after the first 40 puts.
-  expect(responses.at(-1)).toMatchObject({ header: { revision: '41' }, count: '40' })
-  const base64LengthOfOldValue = 533_336
-  expect(kvs.every((kv) => (kv as { value?: string }).value?.length === base64LengthOfOldValue)).toBe(true)
+  expect(parts.at(-1)).toMatchObject({ header: { revision: '41' }, count: '40' })
+
+  // All 40 keys still have their long values.
+  const kvs = parts.flatMap((part) => part.kvs ?? [])
+  expect(kvs).toHaveLength(40)
+  for (const { value = '' } of kvs) expect(Buffer.byteLength(value, 'base64')).toBe(400_000)
 })
 
 // A stream can continue only in the order of the keys. Another order works only if the range fits in one response.
@@ -98,9 +103,9 @@ test('a sorted range that needs several responses is refused before any is sent'
   const node = await startedNode()
   fill(node, { count: 5, bytes: 400_000 })
 
-  expect(await streamRange(connected(node), { ...all, sortTarget: 'MOD' })).toMatchObject([
-    { code: grpcCodes.unimplemented },
-  ])
+  const outcome = await streamRange(connected(node), { ...all, sortTarget: 'MOD' })
+
+  expect(outcome).toEqual({ parts: [], code: grpcCodes.unimplemented })
 })
 
 test.each([
@@ -112,5 +117,5 @@ test.each([
   { options: { revision: '100' }, code: grpcCodes.outOfRange },
 ])('$options is refused with code $code', async ({ options, code }) => {
   const client = connected(await startedNode())
-  expect(await streamRange(client, { ...all, ...options })).toMatchObject([{ code }])
+  expect(await streamRange(client, { ...all, ...options })).toEqual({ parts: [], code })
 })

@@ -1,13 +1,13 @@
-import { assert } from 'synod/internal/core'
-import { Code, type Streaming, type StreamHandler } from 'synod/internal/grpc'
-import { checkRange, Pace, refuseReading, sortOrders, sortTargets } from 'synod/internal/store'
-import type { KeyValue, RangeRequest, RangeResult, Steps, Store, StoreError, UnreadPairs } from 'synod/internal/store'
-import { readRange, writeRangeResult, RequestReader } from 'synod/internal/wire'
+import { Code, type StreamHandler, type Streaming } from 'synod/internal/grpc'
+import { checkRange, refuseReading, sortOrders, sortTargets } from 'synod/internal/store'
+import type { KeyValue, RangeRequest, RangeResult } from 'synod/internal/store'
+import { readRange, RequestReader, writeRangeResult } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import { refuse } from '../failures.ts'
 import type { Status } from '../statuses.ts'
 import { readForRange } from '../reads.ts'
 import { runHeldSteps } from './held-steps.ts'
+import { readUpToLimit } from './read-up-to-limit.ts'
 
 type Etcd = Needs<'member' | 'responses' | 'access'>
 
@@ -47,6 +47,7 @@ export class RangeStream implements StreamHandler {
 
   /** Called by the transport with the client's request. */
   message(message: Uint8Array): void {
+    // The transport reuses the memory of `message`, and the request's keys are views into it.
     const request = readRange(new RequestReader(message.slice()))
     const { etcd, call } = this
     // The method takes a single request, so any further one is ignored.
@@ -88,6 +89,7 @@ export class RangeStream implements StreamHandler {
     const { call, etcd, request } = this
     if (call.isOver || request === undefined) return
 
+    // A transport without `maySend` reports congestion only through the result of `send`.
     this.isCongested = call.maySend?.() === false
     if (this.isCongested) return
 
@@ -106,8 +108,8 @@ export class RangeStream implements StreamHandler {
     this.keysToSend -= part.length
     if (this.keysToSend === 0) return this.sendLastPart(part)
 
-    // The next part begins right after this part's last key, which works only if the range is sorted by key. Most other
-    // orders were refused at the start. The one that `unsupported` lets through must fit into a single response.
+    // The next part begins right after this part's last key, which works only if the range is sorted by key. As in
+    // etcd, a request that names another sort target but no order is accepted. It must fit into a single response.
     if (request.sortTarget !== sortTargets.key) return refuse(this.call, sortUnsupported)
 
     // Appending a zero byte gives the smallest key that is greater.
@@ -163,36 +165,6 @@ export class RangeStream implements StreamHandler {
       return false
     })
   }
-}
-
-/** Reads a range in steps. Unlike KV/Range, it stops at the request's limit, without counting the keys that follow. */
-function* readUpToLimit(store: Store, request: RangeRequest): Steps<RangeResult | StoreError> {
-  // `pace` measures the work, and says when a step is full.
-  const pace = new Pace()
-
-  // The store reads a single key at once. For a range of keys, it returns a result without key-value pairs, and passes
-  // an object to `readLater` from which they can be read. That happens at most once, so the list has at most one item.
-  const unread: UnreadPairs[] = []
-  const lateReader = { readLater: (_: unknown, pairs: UnreadPairs) => unread.push(pairs) }
-  const pairsMax = Infinity
-  const result = yield* store.readInSteps(request, pairsMax, lateReader, pace)
-
-  // Each of these steps appends pairs to `kvs`.
-  const kvs: KeyValue[] = []
-  const steps = unread[0]?.read(kvs, pace)
-  assert(result.type !== 'txn', 'a range has the result of a range')
-  if (steps === undefined || result.type === 'error') return result
-
-  let step = steps.next()
-  while (step.done !== true) {
-    if (request.limit > 0 && kvs.length === request.limit) return { ...result, kvs }
-    yield
-    step = steps.next()
-  }
-
-  // The last step returns the range's `count` and `more`, or an error. Only an error has a `type`.
-  const totalsOrError = step.value
-  return 'type' in totalsOrError ? totalsOrError : { ...result, kvs, ...totalsOrError }
 }
 
 /** Returns the reason if etcd refuses to stream such a range. */

@@ -3,20 +3,22 @@ import { Unknown } from 'synod/internal/core'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import type { EtcdStream } from '../../../test/fixtures/etcd-client.ts'
 import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
+import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: a lease stays active as long as its owner renews it on a stream. Method: a third-party client, and a member whose
 // replica can be made to fail.
 
-async function opened(port: number): Promise<{ client: EtcdClient; stream: EtcdStream }> {
-  const client = new EtcdClient(port)
+/** Starts a node, and opens a keep-alive stream to it. */
+async function openKeepAlive(): Promise<{ node: OneNode; client: EtcdClient; stream: EtcdStream }> {
+  const node = await startedNode()
+  const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
-  return Promise.resolve({ client, stream: client.stream('Lease/LeaseKeepAlive') })
+  return { node, client, stream: client.stream('Lease/LeaseKeepAlive') }
 }
 
 test('concurrent requests get their responses in order, and then the stream ends', async () => {
-  const node = await startedNode()
-  const { client, stream } = await opened(node.port)
+  const { client, stream } = await openKeepAlive()
   // More requests than the 1,000 at which the server pauses the stream. Only every hundredth lease exists.
   const ids = Array.from({ length: 1500 }, (_, i) => String(i + 1))
   const isGranted = (ID: string): boolean => ID.endsWith('00')
@@ -26,7 +28,7 @@ test('concurrent requests get their responses in order, and then the stream ends
   stream.closeSend()
 
   for (const ID of ids) {
-    const { header, ...answer } = Object(await stream.next()) as Record<string, unknown>
+    const { header, ...answer } = (await stream.next()) as Record<string, unknown>
     expect(header).toBeDefined()
     // For an unknown lease, the TTL is 0, which this client leaves out.
     expect(answer).toEqual(isGranted(ID) ? { ID, TTL: '60' } : { ID })
@@ -35,8 +37,7 @@ test('concurrent requests get their responses in order, and then the stream ends
 })
 
 test('pitfall G5: an unconfirmed leader renews no lease', async () => {
-  const node = await startedNode()
-  const { client, stream } = await opened(node.port)
+  const { node, client, stream } = await openKeepAlive()
   await client.call('Lease/LeaseGrant', { ID: '1', TTL: 60 })
   stream.send({ ID: '1' })
   expect(await stream.next()).toMatchObject({ TTL: '60' })
@@ -49,8 +50,7 @@ test('pitfall G5: an unconfirmed leader renews no lease', async () => {
 })
 
 test('a malformed message ends only its own stream', async () => {
-  const node = await startedNode()
-  const { client, stream: otherStream } = await opened(node.port)
+  const { node, client, stream: otherStream } = await openKeepAlive()
   await client.call('Lease/LeaseGrant', { ID: '1', TTL: 60 })
 
   // The tag of field 1, without its value.
@@ -60,6 +60,7 @@ test('a malformed message ends only its own stream', async () => {
   expect(answer).toMatchObject({
     error: { code: grpcCodes.internal, message: expect.stringContaining('error unmarshalling') },
   })
+  // It is the client's mistake, so the member logs no warning.
   expect(node.complaints).toEqual([])
 
   // The stream that was already open on the same connection still renews.

@@ -148,6 +148,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
       const refused = etcd.access.checkRule(call, (store, caller) => refuseLeaseChange(store, caller, id))
       if (refused === undefined) continue
 
+      // A lease may occur several times in a round. The round is cut at its first occurrence.
       const index = round.indexOf(id)
       if (index === 0) return refused
 

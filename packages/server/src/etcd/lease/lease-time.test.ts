@@ -15,9 +15,9 @@ function respondLate(_type: string, _id: bigint, respond: (seconds: number) => v
 }
 
 test.each([
-  ['ask', []],
-  ['askAfterRead', [features.leaseQueries]],
-])('a response that arrives after a retry completes a renewal once: %s', (method, published) => {
+  { method: 'ask', published: [] },
+  { method: 'askAfterRead', published: [features.leaseQueries] },
+])('a response that arrives after a retry completes a renewal once: $method', ({ method, published }) => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
 

@@ -47,7 +47,9 @@ export function askForTime(
     const { lessor } = etcd
     // The lessor times this member's leases. It has an answer of its own only if this member is the leader.
     const seconds = type === 'leaseRenew' ? lessor.renewHere(id) : lessor.remaining(id)
-    if (isLost() || seconds !== undefined || performance.now() > deadline) return settle(seconds)
+    const isAnswered = isLost() || seconds !== undefined
+    // At the deadline, `seconds` is undefined, which reports the timeout.
+    if (isAnswered || performance.now() > deadline) return settle(seconds)
 
     timer = setTimeout(attempt, askAgainMs)
     timer.unref()

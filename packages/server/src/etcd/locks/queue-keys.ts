@@ -20,6 +20,21 @@ export function firstUnder(store: Store, name: Uint8Array): KeyValue | undefined
   return found.type === 'range' ? found.kvs[0] : undefined
 }
 
+/** The last key in this name's queue that was created before this revision, if any. Its value is left out. */
+export function lastCreatedBefore(store: Store, name: Uint8Array, revision: number): KeyValue | undefined {
+  const { key, rangeEnd } = keysOf(name)
+  const order = { sortTarget: sortTargets.createRevision, sortOrder: sortOrders.descend, limit: 1, keysOnly: true }
+  const found = store.range(rangeOf(key, { rangeEnd, ...order, maxCreateRevision: revision - 1 }))
+  return found.type === 'range' ? found.kvs[0] : undefined
+}
+
+/** The number of keys in this name's queue. */
+export function queueLength(store: Store, name: Uint8Array): number {
+  const { key, rangeEnd } = keysOf(name)
+  const counted = store.range(rangeOf(key, { rangeEnd, countOnly: true }))
+  return counted.type === 'range' ? counted.count : 0
+}
+
 /**
  * A transaction that runs `success` if the key was created at this revision, and otherwise runs `failure`. A key that
  * does not exist has the create revision 0.

@@ -1,4 +1,4 @@
-import { putOf, rangeOf, refuseReading, refuseRequest, sortOrders, sortTargets } from 'synod/internal/store'
+import { putOf, rangeOf, refuseReading, refuseRequest } from 'synod/internal/store'
 import type { Caller, KeyValue } from 'synod/internal/store'
 import type { WaitingCall } from '../cluster/leader-loss.ts'
 import { failInDoubt } from '../failures.ts'
@@ -6,7 +6,7 @@ import { noLeader, serverStopped } from '../statuses.ts'
 import type { Status } from '../statuses.ts'
 import type { DelegatedCall, LockParts } from './delegated-call.ts'
 import { KeyDeletion } from './key-deletion.ts'
-import { deletionOf, ifCreatedAt, keysOf, withdrawalOf } from './queue-keys.ts'
+import { deletionOf, ifCreatedAt, keysOf, lastCreatedBefore, queueLength, withdrawalOf } from './queue-keys.ts'
 
 /** How long to wait before a failed withdrawal is proposed again. */
 const withdrawalRetryMs = 1000
@@ -96,7 +96,7 @@ export class QueuePlace implements WaitingCall {
   /** Calls `then` when the key is first in the queue. If the key is deleted before that, the call fails with `lost`. */
   whenFirst(lost: Status, then: () => void): void {
     // Finding the predecessor scans the whole queue, so a long queue is scanned in a later tick.
-    const length = this.queueLength()
+    const length = queueLength(this.etcd.member.store, this.name)
     const isShort = length <= shortQueueKeys
 
     // The store has just applied this call's write, so it is up to date, and a free lock can be granted at once.
@@ -212,12 +212,6 @@ export class QueuePlace implements WaitingCall {
 
   // Queries of this member's store
 
-  private queueLength(): number {
-    const { key, rangeEnd } = keysOf(this.name)
-    const counted = this.etcd.member.store.range(rangeOf(key, { rangeEnd, countOnly: true }))
-    return counted.type === 'range' ? counted.count : 0
-  }
-
   /** Whether the key is still there, and has not been deleted and created again. */
   private exists(): boolean {
     const found = this.etcd.member.store.range(rangeOf(this.key, { keysOnly: true }))
@@ -226,12 +220,7 @@ export class QueuePlace implements WaitingCall {
 
   /** The key right before this one in the queue: the newest of those that were created earlier. */
   private predecessor(): KeyValue | undefined {
-    const { key, rangeEnd } = keysOf(this.name)
-    const order = { sortTarget: sortTargets.createRevision, sortOrder: sortOrders.descend, limit: 1, keysOnly: true }
-    const found = this.etcd.member.store.range(
-      rangeOf(key, { rangeEnd, ...order, maxCreateRevision: this.createdAt - 1 }),
-    )
-    return found.type === 'range' ? found.kvs[0] : undefined
+    return lastCreatedBefore(this.etcd.member.store, this.name, this.createdAt)
   }
 
   /** Returns an error if the user has lost the permission to read the queue or to delete the key while it waited. */

@@ -96,7 +96,8 @@ export class CorruptionCheck implements StoreObserver {
     // A check at startup needs something to compare: other members, and a store that is not empty (revision 1).
     this.wantsCheckNow = this.settings.atStartup && hasPeers && this.member.store.revision > 1
 
-    if (!existsSync(join(this.directory, markerFile))) return
+    const hasFailedBefore = existsSync(join(this.directory, markerFile))
+    if (!hasFailedBefore) return
     log.warn(`this member failed its last corruption check, and serves no clients until it passes one: ${advice}`)
 
     const { promise, resolve } = withResolvers<void>()
@@ -142,7 +143,7 @@ export class CorruptionCheck implements StoreObserver {
   private tick(): void {
     const { comparison, running } = this
     if (running !== undefined && comparison?.own !== undefined) {
-      this.report(comparison)
+      this.proposeReport(comparison)
       this.evaluate(running, comparison, comparison.own)
     }
 
@@ -189,7 +190,7 @@ export class CorruptionCheck implements StoreObserver {
   }
 
   /** Proposes this member's result, once. If the proposal fails, the next tick tries again. */
-  private report(comparison: HashComparison): void {
+  private proposeReport(comparison: HashComparison): void {
     const own = this.unreported
     if (own === undefined) return
     this.unreported = undefined
@@ -213,18 +214,23 @@ export class CorruptionCheck implements StoreObserver {
     const differing = comparison.differingFrom(own)
     this.differing = differing.length
 
-    const { contacts } = this.member.replica.status.committedMembership
-    const notYetLogged = differing.filter(([id]) => !this.loggedMembers.has(id))
-    for (const [id, result] of notYetLogged) {
+    const verdict = majority === undefined ? 'no majority agrees yet' : 'the majority agrees with this member'
+    for (const [id, result] of differing) {
+      if (this.loggedMembers.has(id)) continue
       this.loggedMembers.add(id)
-      const verdict = majority === undefined ? 'no majority agrees yet' : 'the majority agrees with this member'
       running.log.error(
-        `corruption check: member ${readContact(contacts[id]).name || id} has ${describe(result)}, but this member ` +
+        `corruption check: member ${this.nameOf(id)} has ${describe(result)}, but this member ` +
           `has ${describe(own)}, and ${verdict}: ${advice}`,
       )
     }
 
     if (majority !== undefined) this.pass(comparison)
+  }
+
+  /** The member's name, or its ID if it has published no name. */
+  private nameOf(id: NodeId): string {
+    const { contacts } = this.member.replica.status.committedMembership
+    return readContact(contacts[id]).name || id
   }
 
   /** Called when a majority has the same hash as this member. */

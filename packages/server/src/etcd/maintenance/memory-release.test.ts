@@ -21,7 +21,10 @@ test('garbage is collected once, after the store has stopped shrinking', () => {
   expect(collectionsIn([100, 300, 150, 20, 20, 20, 21])).toEqual([4])
 })
 
-test('regular compactions and small stores cause no collection', () => {
+test('regular compactions, which free less than a third, cause no collection', () => {
   expect(collectionsIn([160, 130, 145, 160, 130, 145])).toEqual([])
+})
+
+test('a small store causes no collection, even if it becomes empty', () => {
   expect(collectionsIn([30, 0, 0])).toEqual([])
 })

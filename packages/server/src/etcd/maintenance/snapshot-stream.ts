@@ -8,6 +8,7 @@ import { refuse } from '../failures.ts'
 import type { Status } from '../statuses.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 import { etcdClusterVersion } from '../../base/version.ts'
+import { snapshotQueueOf, type SnapshotQueue } from './snapshot-queue.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access'>
 
@@ -17,8 +18,7 @@ const blobField = 3
 const pieceBytes = 32 * 1024
 /** Pieces to send per tick. Other calls are served in between. */
 const piecesPerTick = 8
-/** The limit on concurrent snapshots. While one is being read, compactions free no memory. */
-const openMax = 4
+/** A call ends if its client reads nothing for this long, because an open snapshot keeps compacted data in memory. */
 const stallTimeoutMs = 60_000
 
 /** The gRPC status code FAILED_PRECONDITION. */
@@ -36,9 +36,6 @@ const tooSlow = {
   message: 'etcdserver: the client has not read from its snapshot stream for a minute',
 }
 
-/** The calls of each member in order of arrival. The first `openMax` are being served, and the others wait. */
-const queues = new WeakMap<Parts['member'], SnapshotStream[]>()
-
 /**
  * One Maintenance/Snapshot call. It sends the store as of one point in time, in the format of an etcd database,
  * followed by the SHA-256 of that database. Writes continue meanwhile. The call goes through four phases:
@@ -53,7 +50,7 @@ const queues = new WeakMap<Parts['member'], SnapshotStream[]>()
 export class SnapshotStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
-  private readonly queue: SnapshotStream[]
+  private readonly queue: SnapshotQueue
   private readonly hash = createHash('sha256')
   /** Set while the database is open. */
   private database: StoreDatabase | undefined
@@ -72,8 +69,7 @@ export class SnapshotStream implements StreamHandler {
   constructor(etcd: Parts, call: Streaming) {
     this.etcd = etcd
     this.call = call
-    this.queue = queues.get(etcd.member) ?? []
-    queues.set(etcd.member, this.queue)
+    this.queue = snapshotQueueOf(etcd.member)
   }
 
   message(message: Uint8Array): void {
@@ -92,13 +88,11 @@ export class SnapshotStream implements StreamHandler {
   }
 
   private joinQueue(): void {
-    if (this.call.isOver) return
-
-    this.queue.push(this)
-    if (this.queue.length <= openMax) this.openDatabase()
+    if (!this.call.isOver) this.queue.join(this)
   }
 
-  private openDatabase(): void {
+  /** Called by the queue when it is this call's turn. */
+  openDatabase(): void {
     const { etcd, call } = this
     if (call.isOver) return this.close()
 
@@ -150,6 +144,7 @@ export class SnapshotStream implements StreamHandler {
 
   /** Returns the next piece of at most `pieceBytes`. An empty piece means the end of the database. */
   private takePiece(database: StoreDatabase): Uint8Array {
+    // At the end of the database, `next` returns undefined, and `unsent` stays empty.
     if (this.unsent.length === 0) this.unsent = database.next() ?? this.unsent
 
     const piece = this.unsent.subarray(0, pieceBytes)
@@ -204,14 +199,6 @@ export class SnapshotStream implements StreamHandler {
   private close(): void {
     this.database?.close()
     this.database = undefined
-
-    const { queue } = this
-    const place = queue.indexOf(this)
-    if (place < 0) return
-    queue.splice(place, 1)
-
-    // If this call was being served, the first waiting call has just moved up into the last position that is served.
-    const next = place < openMax ? queue[openMax - 1] : undefined
-    if (next !== undefined) setImmediate(() => next.openDatabase())
+    this.queue.leave(this)
   }
 }

@@ -1,13 +1,13 @@
 import type { Logger } from 'synod/internal/core'
-import { alarmTypes, checkQuota, copiedBy, countsOf, indexShare, errors, takesSpace } from 'synod/internal/store'
+import { alarmTypes, checkQuota, copiedBy, errors, takesSpace } from 'synod/internal/store'
 import type { Alarm, LeaseGrantOperation, PutRequest, StoreContext, TxnRequest } from 'synod/internal/store'
 import type { ServerConfig } from '../../config/server-config.ts'
-import { size } from '../../base/size.ts'
 import { tooManyRequests } from '../statuses.ts'
 import type { Status } from '../statuses.ts'
 import type { LocalMember } from '../local-member.ts'
 import { MemoryRelease } from './memory-release.ts'
 import { QuotaUsage } from './quota-usage.ts'
+import { describeMemoryShortage, describeQuotaShortage } from './shortage-reasons.ts'
 
 type Write = PutRequest | TxnRequest | LeaseGrantOperation
 type Limits = Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>
@@ -131,22 +131,7 @@ export class SpaceKeeper {
    * below 1, reaching that fraction of a limit already counts as a shortage.
    */
   memoryShortage(share = 1): string | undefined {
-    const { store } = this.member
-    // The store's heap use, plus an estimate for its index.
-    const heapBytes = store.heapBytes + Math.floor(store.sizeBytes * indexShare)
-    if (heapBytes >= share * this.limits.storeHeapBytes) {
-      return (
-        `the store uses ${size(heapBytes)} of the Node.js heap on this member, and its limit is ${size(this.limits.storeHeapBytes)}: ` +
-        'delete keys and compact, revoke leases, or give the members a larger heap, as in NODE_OPTIONS=--max-old-space-size=8192'
-      )
-    }
-
-    // The store also limits how many items of each kind it holds, such as keys.
-    for (const [noun, count, limit] of countsOf(store)) {
-      if (count >= share * limit)
-        return `the store has ${count} ${noun}, and its limit is ${limit}: delete keys and compact, or revoke leases`
-    }
-    return undefined
+    return describeMemoryShortage(this.member.store, this.limits.storeHeapBytes, share)
   }
 
   /** etcd's error, with the reason if this member knows it. */
@@ -154,19 +139,8 @@ export class SpaceKeeper {
     return { ...errors.noSpace, reason: this.memoryShortage() ?? this.quotaText() }
   }
 
-  /** Explains a lack of space that is not caused by this member's memory. */
   private quotaText(): string {
-    const { store } = this.member
-    const noSpaceAlarms = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
-    const others = noSpaceAlarms.filter(({ member }) => member !== this.self).map(({ member }) => member.toString(16))
-    if (others.length > 0) return `member ${others.join(', ')} raised the alarm: its log says which limit was reached`
-
-    const { compactedBytes } = this.usage
-    const advice =
-      compactedBytes > 0
-        ? `${size(compactedBytes)} are compacted, and are freed when the backups, snapshots and reads in progress have ended`
-        : 'delete keys and compact'
-    return `the store uses ${size(store.sizeBytes)} of its quota of ${size(this.limits.quotaBytes)}: ${advice}`
+    return describeQuotaShortage(this.member.store, this.self, this.limits.quotaBytes, this.usage.compactedBytes)
   }
 
   private raise(): void {
@@ -188,7 +162,7 @@ export class SpaceKeeper {
       this.bytesAtAlarm = store.sizeBytes
     }
 
-    this.propose({ alarm: alarmTypes.noSpace, member: this.self, quotaBytes }, true)
+    this.propose('raise', { alarm: alarmTypes.noSpace, member: this.self, quotaBytes })
   }
 
   /** Runs every `tickMs`. Frees memory, raises the alarm if memory is short, and clears an alarm that is over. */
@@ -206,7 +180,7 @@ export class SpaceKeeper {
       this.raise()
 
     const clearable = store.alarms.list.find((active) => active.alarm === alarmTypes.noSpace && this.mayClear(active))
-    if (clearable !== undefined) this.propose(clearable, false)
+    if (clearable !== undefined) this.propose('clear', clearable)
   }
 
   /**
@@ -229,8 +203,10 @@ export class SpaceKeeper {
     const isOwn = raisedBy === this.self
     if (wasRaisedManually || (!isOwn && !replica.status.leading)) return false
 
+    // Like the quota, the limits on memory need a free share.
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
 
+    // Nothing has been freed since this member refused a write, so that write would only raise the alarm again.
     if (isOwn && this.usage.bytes >= this.bytesAtAlarm) return false
 
     // For its own alarm, a member uses its current quota, which the operator may have raised at a restart.
@@ -238,8 +214,7 @@ export class SpaceKeeper {
     return this.usage.bytes <= quota * (1 - freeShare)
   }
 
-  /** Raises the alarm if `on` is true, and otherwise clears it. */
-  private propose(alarm: Alarm, on: boolean): void {
+  private propose(action: 'raise' | 'clear', alarm: Alarm): void {
     if (this.proposing) return
     this.proposing = true
 
@@ -248,6 +223,6 @@ export class SpaceKeeper {
     }
     // A failure needs no handling, because the next refused request or the next tick tries again.
     const context: StoreContext = { applied: done, readable: done, failed: done }
-    this.member.submit({ ...alarm, type: 'alarm', on }, context)
+    this.member.submit({ ...alarm, type: 'alarm', on: action === 'raise' }, context)
   }
 }

@@ -6,6 +6,8 @@ import { simulateMembers } from '../../../test/fixtures/simulated-cluster.ts'
 
 const key = btoa('k')
 
+type WatchResponse = { events?: { kv: { value: string; modRevision: string } }[] }
+
 test('all members deliver the same events, and a watch resumes on another member', () =>
   simulateMembers(3, {}, async (cluster) => {
     const writes = 30
@@ -23,9 +25,7 @@ test('all members deliver the same events, and a watch resumes on another member
       stream.send({ createRequest: { key, startRevision: lastRevision + 1 } })
       for (let responses = 0; responses < 4 && received.length < writes; responses++) {
         // A stream's first response only confirms the watch, and has no events.
-        const { events = [] } = Object(await stream.next()) as {
-          events?: { kv: { value: string; modRevision: string } }[]
-        }
+        const { events = [] } = (await stream.next()) as WatchResponse
         for (const { kv } of events) {
           received.push(Buffer.from(kv.value, 'base64').toString())
           lastRevision = Number(kv.modRevision)

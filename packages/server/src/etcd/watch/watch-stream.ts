@@ -1,17 +1,17 @@
-import type { Streaming, StreamHandler } from 'synod/internal/grpc'
+import type { StreamHandler, Streaming } from 'synod/internal/grpc'
 import { startInterval } from 'synod/internal/runtime'
-import { keyBytes, refuseReading } from 'synod/internal/store'
-import type { Caller, StoreError } from 'synod/internal/store'
-import type { Watch, Watches, WatchEvent, WatchReader } from 'synod/internal/store'
-import { readWatchRequest, watchFilters, writeWatchAnswer, RequestReader, TooLong } from 'synod/internal/wire'
+import { refuseReading } from 'synod/internal/store'
+import type { Watches } from 'synod/internal/store'
+import { readWatchRequest, RequestReader, watchFilters, writeWatchAnswer } from 'synod/internal/wire'
 import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { memoryHere } from '../../base/memory.ts'
 import type { Needs } from '../parts.ts'
 import { methodOf } from '../summary-fields.ts'
 import { failCall, refuse } from '../failures.ts'
 import { serverStopped } from '../statuses.ts'
+import { ClientWatch, noId, type ResponseLimits } from './client-watch.ts'
 import type { OpenWatch } from './member-watches.ts'
-import { encodedInParts, encodedTogether, fragmentsOf } from './watch-encoding.ts'
+import { authorizeWatch, cancelReasonOf, isStoreError, watchedKeysOf } from './watch-permissions.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'watches'>
 
@@ -22,65 +22,8 @@ const watchesMax = Math.max(100_000, Math.floor(memoryHere().heapBytes / 4096))
  */
 const fragmentAllowance = 512 * 1024
 
-/** The watch ID in a response that belongs to no watch: a refusal, or progress for the whole stream. */
-const noId = -1n
 /** The smallest possible key, which stands in for an empty one. */
 const firstKey = Uint8Array.of(0)
-
-/**
- * One watch that a client has asked for. Its counterpart in the store, a `Watch`, finds the events. The store delivers
- * them through this class's `WatchReader` methods, which pass them on to the stream.
- */
-class ClientWatch implements WatchReader {
-  /** `noId` until the store has accepted the watch, so that a refused watch uses up no ID. */
-  id: bigint = noId
-  /** Whether the client wants periodic progress notifications while there are no events. */
-  readonly progressNotify: boolean
-  /** Whether events include the key's previous value. */
-  readonly prevKv: boolean
-  /** Whether a large response may be split into several messages. */
-  readonly fragment: boolean
-  private readonly stream: WatchStream
-  /** The store's side of this watch, once the store has accepted it. */
-  storeWatch: Watch | undefined = undefined
-  /** Whether it has received events since progress notifications were last due. */
-  hadEvents = false
-  /** The user who created it, or undefined if authentication was disabled. */
-  readonly caller: Caller | undefined
-
-  constructor({ progressNotify, prevKv, fragment }: WatchCreate, caller: Caller | undefined, stream: WatchStream) {
-    this.caller = caller
-    this.progressNotify = progressNotify
-    this.prevKv = prevKv
-    this.fragment = fragment
-    this.stream = stream
-  }
-
-  /** The store delivers events only while this is true. */
-  get isReady(): boolean {
-    return this.stream.maySend()
-  }
-
-  /**
-   * The store builds a large response over several ticks, from several batches of events. It calls `pack` for each
-   * batch but the last, and `take` for the last. `pack` returns the batch in encoded form. The store collects those
-   * results, and passes the ones so far as `packed`.
-   */
-  pack(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
-    return this.stream.pack(this, events, packed)
-  }
-
-  /** Sends one response: `packed`, if any, followed by `events`. It covers all changes up to the revision `through`. */
-  take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
-    this.hadEvents = true
-    this.stream.sendEvents(this, events, through, packed)
-  }
-
-  /** Called if the watch needs revisions that were compacted. `oldest` is the first that remains. */
-  compacted(oldest: number): void {
-    this.stream.cancelCompacted(this, oldest)
-  }
-}
 
 /**
  * One stream of Watch/Watch. On it, the client creates and cancels any number of watches, and asks for progress.
@@ -189,8 +132,8 @@ export class WatchStream implements StreamHandler {
     const { storeWatches } = this
     const keys = { key: request.key.length === 0 ? firstKey : request.key, rangeEnd: request.rangeEnd }
 
-    const caller = this.authorize(keys)
-    if (isStoreError(caller)) return this.refuseWatch(reasonOf(caller))
+    const caller = authorizeWatch(this.etcd, this.call, keys)
+    if (isStoreError(caller)) return this.refuseWatch(cancelReasonOf(caller))
 
     // A `watchId` of 0 leaves the choice of the ID to the member.
     const hasClientChosenId = request.watchId !== 0n
@@ -217,28 +160,20 @@ export class WatchStream implements StreamHandler {
     this.answer({ watchId: clientWatch.id, created: true })
   }
 
-  /**
-   * Returns an error if the client may not watch these keys. Otherwise returns its user, or undefined if it has none.
-   */
-  private authorize(keys: Pick<WatchCreate, 'key' | 'rangeEnd'>): Caller | StoreError | undefined {
-    const { access, member } = this.etcd
-    const caller = access.callerOf(this.call)
-    if (isStoreError(caller)) return caller
-    return access.checkRight(this.call, 'keys') ?? refuseReading(member.store, caller, keys) ?? caller
-  }
-
   /** Cancels watches on keys that their users may no longer read. */
   usersChanged(): void {
     for (const clientWatch of this.clientWatches.values()) {
       const { storeWatch, caller } = clientWatch
       if (storeWatch === undefined) continue
 
-      const refused = refuseReading(this.etcd.member.store, caller, keysOf(storeWatch))
-      if (refused === undefined) continue
-
-      this.remove(clientWatch)
-      this.answer({ watchId: clientWatch.id, canceled: true, cancelReason: reasonOf(refused) })
+      const refused = refuseReading(this.etcd.member.store, caller, watchedKeysOf(storeWatch))
+      if (refused !== undefined) this.cancelWithReason(clientWatch, cancelReasonOf(refused))
     }
+  }
+
+  cancelWithReason(clientWatch: ClientWatch, cancelReason: string): void {
+    this.remove(clientWatch)
+    this.answer({ watchId: clientWatch.id, canceled: true, cancelReason })
   }
 
   /** etcd refuses a watch by reporting it as created and canceled in one response. */
@@ -300,8 +235,10 @@ export class WatchStream implements StreamHandler {
   private notifyProgress(): void {
     for (const clientWatch of this.clientWatches.values()) {
       if (!clientWatch.progressNotify) continue
-      if (!clientWatch.hadEvents && !this.isCongested && this.isCurrent(clientWatch))
-        this.answer({ watchId: clientWatch.id })
+
+      // A notification claims that all events so far were sent, so a watch that is behind gets none.
+      const isDue = !clientWatch.hadEvents && !this.isCongested
+      if (isDue && this.isCurrent(clientWatch)) this.answer({ watchId: clientWatch.id })
       clientWatch.hadEvents = false
     }
   }
@@ -313,61 +250,12 @@ export class WatchStream implements StreamHandler {
     this.send(answer, this.etcd.member.store.revision)
   }
 
-  /**
-   * Sends one response with the batches in `packed`, which are already encoded, followed by `events`.
-   *
-   * The events of a large response are encoded into several buffers, called _parts_. The parts are then grouped into
-   * _fragments_, each of which is one gRPC message. A client that does not accept fragments gets one large message.
-   */
-  sendEvents(
-    clientWatch: ClientWatch,
-    events: readonly WatchEvent[],
-    through: number,
-    packed: readonly Uint8Array[],
-  ): void {
-    const { id, prevKv, fragment: acceptsFragments } = clientWatch
-    try {
-      // The common case: all events fit into one buffer, and go out in one message.
-      if (!acceptsFragments && packed.length === 0)
-        return this.send({ watchId: id }, through, encodedTogether(events, prevKv))
-
-      const { limits } = this
-      const parts = [...packed, ...encodedInParts(events, prevKv, packed, limits)]
-      const fragments = fragmentsOf(parts, acceptsFragments ? limits.fragmentBytes : Infinity)
-      for (const fragmentParts of fragments) {
-        // On the wire, `fragment` means that more fragments follow.
-        const isLast = fragmentParts === fragments.at(-1)
-        this.send({ watchId: id, fragment: !isLast }, through, fragmentParts)
-      }
-    } catch (error) {
-      this.cancelTooLong(clientWatch, error)
-    }
-  }
-
-  /** Encodes one batch of a large response into parts. The earlier parts, `packed`, count toward the size limit. */
-  pack(clientWatch: ClientWatch, events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
-    try {
-      return encodedInParts(events, clientWatch.prevKv, packed, this.limits)
-    } catch (error) {
-      this.cancelTooLong(clientWatch, error)
-      return []
-    }
-  }
-
-  /** The size limit of one fragment, and `bytesMax`, the limit of all fragments of a response together. */
-  private get limits(): { readonly fragmentBytes: number; readonly bytesMax: number } {
+  get limits(): ResponseLimits {
     const { config, responses } = this.etcd
     return { fragmentBytes: config.maxRequestBytes + fragmentAllowance, bytesMax: responses.out.bytesMax }
   }
 
-  /** Cancels a watch whose response has exceeded `bytesMax`. Any other error is thrown again. */
-  private cancelTooLong(clientWatch: ClientWatch, error: unknown): void {
-    if (!(error instanceof TooLong)) throw error
-    this.remove(clientWatch)
-    this.answer({ watchId: clientWatch.id, canceled: true, cancelReason: error.message })
-  }
-
-  private send(answer: WatchAnswer, revision: number, encodedEvents?: Uint8Array | readonly Uint8Array[]): void {
+  send(answer: WatchAnswer, revision: number, encodedEvents?: Uint8Array | readonly Uint8Array[]): void {
     const { etcd, call } = this
     writeWatchAnswer(etcd.responses.begin(), answer)
     const isWritable = call.send(etcd.responses.finish(revision), encodedEvents)
@@ -377,25 +265,4 @@ export class WatchStream implements StreamHandler {
     this.isCongested = true
     call.pause()
   }
-}
-
-function isStoreError(result: Caller | StoreError | undefined): result is StoreError {
-  return result !== undefined && 'type' in result
-}
-
-/** A watch's keys in the form of a request. There, a `rangeEnd` of one zero byte means that the range has no end. */
-function keysOf({ interval: { start, end } }: Watch): Pick<WatchCreate, 'key' | 'rangeEnd'> {
-  return { key: keyBytes(start), rangeEnd: end === undefined ? Uint8Array.of(0) : keyBytes(end) }
-}
-
-/** grpc-go's names for the gRPC status codes that a permission check can return. */
-const codeNames: Readonly<Record<number, string>> = {
-  3: 'InvalidArgument',
-  7: 'PermissionDenied',
-  16: 'Unauthenticated',
-}
-
-/** Formats the error as grpc-go does, because clients search the cancel reason for that text. */
-function reasonOf({ code, message }: StoreError): string {
-  return `rpc error: code = ${codeNames[code] ?? 'Unknown'} desc = ${message}`
 }

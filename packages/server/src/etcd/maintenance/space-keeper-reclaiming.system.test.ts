@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest'
+import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fixtures/etcd/small-quota-node.ts'
+import { StoreDatabase } from '../../snapshots/store-database.ts'
+
+// A compaction only makes old revisions obsolete. The `SpaceKeeper`'s periodic tick then reclaims their memory, unless a
+// backup is reading the store. An open `StoreDatabase` is such a backup. The tests tick the keeper themselves.
+
+test('compacted memory is reclaimed even if no further command arrives', async () => {
+  const { store, keeper, putBytes, growFarBeyondQuota, compactAll, tickKeeper, activeAlarms } =
+    await startSmallQuotaNode()
+  for (let i = 0; i < 100; i++) if ((await putBytes(0)) !== 'ok') break
+  growFarBeyondQuota()
+  expect(await putBytes(1)).toEqual(noSpaceError)
+
+  // The compaction itself reclaims only a small part of the store.
+  await compactAll()
+  expect(store.sizeBytes).toBeGreaterThan(quotaBytes)
+
+  // One tick reclaims at most two pages of 1,024 revisions, and the rest follows in later turns of the event loop.
+  const before = store.log.count
+  keeper.tick()
+  expect(before - store.log.count).toBeLessThanOrEqual(2 * 1024)
+
+  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  expect(store.sizeBytes).toBeLessThan(1000)
+
+  await tickKeeper()
+  expect(await activeAlarms()).toEqual([])
+})
+
+test('compacted revisions that a backup keeps in memory are exempt from the quota, up to a limit', async () => {
+  const { node, store, putBytes, compactAll, tickKeeper, activeAlarms } = await startSmallQuotaNode()
+  const backup = new StoreDatabase(store)
+
+  // Compact after every put, until a put is rejected.
+  for (let i = 0; i < 100; i++) {
+    if ((await putBytes(9000)) !== 'ok') break
+    await compactAll()
+  }
+
+  // The exemption is at most as large as the quota itself.
+  expect(store.sizeBytes).toBeGreaterThan(1.9 * quotaBytes)
+  expect(store.sizeBytes).toBeLessThanOrEqual(2 * quotaBytes)
+  expect(node.complaints.join()).toContain('are compacted, and are freed when the backups')
+
+  await tickKeeper()
+  expect(await activeAlarms()).toHaveLength(1)
+
+  backup.close()
+  // The first tick starts to reclaim, and the second finds the space.
+  await tickKeeper()
+  await tickKeeper()
+  expect(await putBytes(9000)).toBe('ok')
+})
+
+test('during a backup, the quota applies to readable revisions, and a compaction clears the alarm', async () => {
+  const { store, putBytes, putUntilRejected, compactAll, tickKeeper } = await startSmallQuotaNode()
+  const backup = new StoreDatabase(store)
+  await putUntilRejected()
+  expect(store.sizeBytes).toBeLessThanOrEqual(quotaBytes)
+
+  await compactAll()
+  await tickKeeper()
+
+  expect(await putBytes(9000)).toBe('ok')
+  backup.close()
+})
+
+test('memory is reclaimed if a backup ends while a large compaction is being measured', async () => {
+  const { store, keeper, putBytes, growFarBeyondQuota, compactAll } = await startSmallQuotaNode()
+  growFarBeyondQuota()
+  const backup = new StoreDatabase(store)
+
+  // While the backup is open, the keeper measures the compacted revisions in steps, to exempt them from the quota. The
+  // rejected put begins that measurement.
+  await compactAll()
+  expect(await putBytes(1)).toEqual(noSpaceError)
+
+  backup.close()
+  keeper.tick()
+  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+
+  expect(store.sizeBytes).toBeLessThan(1000)
+})
