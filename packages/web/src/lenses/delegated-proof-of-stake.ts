@@ -19,15 +19,13 @@ import type { Event, Lens, Past } from '../recording/lens.ts'
 import type { Meaning } from '../recording/message.ts'
 import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
+import { lostBlocks, newTip, switched } from './parts/blockchain-events.ts'
 import {
   chainTable,
   describePayment,
   lookAtChain,
-  lostBlocks,
   meaningOfExchange,
-  newTip,
   rivalsOf,
-  switched,
   writePayment,
   type ChainLook,
   type ShownBlock,

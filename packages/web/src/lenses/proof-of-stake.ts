@@ -13,17 +13,15 @@ import type { Event, Lens, Past } from '../recording/lens.ts'
 import type { Meaning } from '../recording/message.ts'
 import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
+import { lostBlocks, newTip, switched } from './parts/blockchain-events.ts'
 import {
   chainTable,
   describePayment,
   keyOf,
   lookAtChain,
-  lostBlocks,
   meaningOfExchange,
   nameOf,
-  newTip,
   rivalsOf,
-  switched,
   writePayment,
   type ChainLook,
 } from './parts/blockchain.ts'

@@ -11,15 +11,13 @@ import { isSelfish, proofOfWorkSubject, withheldBlocks, type SelfishState } from
 import type { Event, Lens, Past } from '../recording/lens.ts'
 import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
+import { lostBlocks, newTip, switched } from './parts/blockchain-events.ts'
 import {
   chainTable,
   describePayment,
   lookAtChain,
-  lostBlocks,
   meaningOfExchange,
-  newTip,
   paymentText,
-  switched,
   writePayment,
   type ChainLook,
 } from './parts/blockchain.ts'

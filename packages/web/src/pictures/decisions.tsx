@@ -27,13 +27,14 @@ export function Picture(props: PictureProps): JSX.Element {
   // `lookAt` returns undefined for a member that is down.
   const running = record.members.filter((id) => lookAt(record, id, at) !== undefined)
 
+  const isAgreed = decisions.size <= 1
   const isFinished = running.length > 0 && running.every((id) => lookOf(id)?.decided !== '')
   const isValid = [...decisions].every((value) => inputs.has(value))
   const properties = [
-    ['Agreement', 'No two members decide differently.', decisions.size <= 1 ? 'holds' : 'violated'],
-    ['Validity', 'Only an input is decided.', isValid ? 'holds' : 'violated'],
-    ['Termination', 'Every running member decides.', isFinished ? 'reached' : 'not yet'],
-  ] as const
+    { name: 'Agreement', meaning: 'No two members decide differently.', status: isAgreed ? 'holds' : 'violated' },
+    { name: 'Validity', meaning: 'Only an input is decided.', status: isValid ? 'holds' : 'violated' },
+    { name: 'Termination', meaning: 'Every running member decides.', status: isFinished ? 'reached' : 'not yet' },
+  ]
 
   return (
     <Board {...props} phoneHeight={310}>
@@ -41,7 +42,7 @@ export function Picture(props: PictureProps): JSX.Element {
       <Row {...props} name="vote" label="vote on disk" cell={(id) => <Value value={lookOf(id)?.accepted} />} />
       <Row {...props} name="decided" label="decided" cell={(id) => <Value value={lookOf(id)?.decided} isFinal />} />
       <div class="properties">
-        {properties.map(([name, meaning, status]) => (
+        {properties.map(({ name, meaning, status }) => (
           <p class={part(name.toLowerCase())}>
             <b>{name}</b>
             <span>{meaning}</span>

@@ -1,17 +1,13 @@
-import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
 import type { LogLook } from '../lenses/parts/log-look.ts'
-import { storeText } from '../lenses/parts/state-machine.ts'
-import { isMembershipText, shortText } from '../lenses/parts/store-text.ts'
-import type { Cell } from '../recording/lens.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
-import type { LogMark, LogPanel } from '../session/lesson.ts'
 import { Ring } from '../view/ring.tsx'
-import { statusText } from '../view/status-text.ts'
 import { CopyOnWrite } from './logs/copy-on-write.tsx'
 import { Disks } from './logs/disks.tsx'
+import { Legend, shows } from './logs/features.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
 import type { PictureProps } from './picture.ts'
+import { Log } from './logs/row.tsx'
 import './logs/panels.css'
 
 /** The table of logs has one column for each log index, within these limits. */
@@ -21,16 +17,6 @@ const columnsMax = 12
 const shortLogColumnsMax = 6
 /** With more members than this, the logs are drawn smaller on a phone. */
 const fullSizeRowsMax = 5
-/** The style sheet has this many colors, which the terms use in turn. */
-const termColorCount = 8
-
-const featuresByDefault: readonly LogMark[] = ['committed', 'term', 'commit', 'next', 'no-op', 'timer', 'detail']
-
-/** Whether to draw a feature. Each step of a lesson (`scene`) can list those that it has introduced so far. */
-function shows({ scene }: PictureProps, feature: LogMark | LogPanel): boolean {
-  const shown: readonly (LogMark | LogPanel)[] = scene?.shows ?? featuresByDefault
-  return shown.includes(feature)
-}
 
 /**
  * The playground's picture for Raft and Multi-Paxos, at the moment `at` of a recorded run: the ring of members with
@@ -80,6 +66,7 @@ interface LogsProps extends PictureProps {
   readonly indexes: readonly number[]
 }
 
+/** The table of logs: a row of indexes, a row for each member, and a legend. */
 function Logs(props: LogsProps): JSX.Element {
   const { record, at, looks, indexes } = props
   const nextIndex = (shows(props, 'next') ? newestLeader(record, at)?.nextIndex : undefined) ?? {}
@@ -103,149 +90,6 @@ function Logs(props: LogsProps): JSX.Element {
       {shows(props, 'fields') && <MessageFields {...props} />}
     </div>
   )
-}
-
-interface LegendItem {
-  readonly feature: LogMark
-  readonly isInPicture: boolean
-  readonly text: string
-  /** The CSS classes of the sample that is drawn before the text. */
-  readonly icon?: string
-}
-
-/** Explains the notations that are in the picture, once the lesson has introduced them. */
-function Legend(props: LogsProps & { readonly hasNext: boolean }): JSX.Element {
-  const { record, looks, hasNext } = props
-  const { table } = record.lens
-  const cells = looks.flatMap((look) => look?.cells ?? []).filter((cell) => cell !== undefined)
-
-  // The labels in `table` are the protocol's words: `firm` for a committed entry, and `open` for any other.
-  const hasEntries = cells.length > 0
-  const items: readonly LegendItem[] = [
-    { feature: 'committed', isInPicture: hasEntries, text: table.firm, icon: 'entry-key firm-entry' },
-    { feature: 'committed', isInPicture: hasEntries, text: table.open, icon: 'entry-key' },
-    { feature: 'term', isInPicture: hasEntries, text: table.note },
-    { feature: 'commit', isInPicture: hasEntries, text: 'commit index', icon: 'commit-key' },
-    { feature: 'next', isInPicture: hasNext, text: '▲ leader’s nextIndex' },
-    { feature: 'no-op', isInPicture: cells.some(({ text }) => text === 'no-op'), text: 'no-op: empty entry' },
-    // Only a simulated run, which has a plan, has timers.
-    { feature: 'timer', isInPicture: record.plan !== undefined, text: 'election timer', icon: 'timer-key' },
-  ]
-
-  return (
-    <p class="key">
-      {items
-        .filter(({ feature, isInPicture }) => isInPicture && shows(props, feature))
-        .map(({ text, icon }) => (
-          <span>
-            {icon !== undefined && <i class={icon} />} {text}
-          </span>
-        ))}
-    </p>
-  )
-}
-
-interface LogProps extends PictureProps {
-  readonly id: NodeId
-  readonly look: LogLook | undefined
-  readonly indexes: readonly number[]
-  /** The leader's nextIndex for this member, if it is shown. */
-  readonly next: number | undefined
-}
-
-/**
- * One member's row: its name, its snapshot, its entries and, if the lesson shows it, its state machine.
- *
- * A step of a lesson can highlight an element by its names, such as `commit a`. `part(...names)` gives an element its
- * names, and returns a CSS class if the current step highlights it.
- */
-function Log(props: LogProps): JSX.Element {
-  const { record, at, part, id, look, indexes, next } = props
-  const role = lookAt(record, id, at)?.role ?? 'down'
-  const { compacted = 0, commitIndex } = look ?? {}
-
-  // A snapshot has replaced the entries up to `compacted`. One box spans their columns.
-  const inSnapshot = indexes.filter((index) => index <= compacted)
-
-  // The signs for the commit index and for nextIndex, if they belong in this column.
-  const marks = (index: number): JSX.Element => (
-    <>
-      {index === commitIndex && shows(props, 'commit') && <i class={`commit ${part('commit', id)}`} />}
-      {index === next && <i class={`next ${part('next', id)}`} />}
-    </>
-  )
-
-  return (
-    <div class={`log ${role} ${part('log', id)}`}>
-      <span class="owner">
-        <b>{id}</b>
-        {(shows(props, 'detail') || role === 'down') && (
-          <small class={part('detail', id)}>
-            {look === undefined || role === 'down' ? statusText(record, id, at) : detailOf(record, look)}
-          </small>
-        )}
-      </span>
-      {inSnapshot.length > 0 && (
-        <span class="slot" style={{ gridColumn: `span ${inSnapshot.length}` }}>
-          <span class={`log-entry snapshot ${part('snapshot', id)}`}>
-            <small>{inSnapshot.length > 2 ? `snapshot up to ${compacted}` : 'snapshot'}</small>
-          </span>
-          {marks(compacted)}
-        </span>
-      )}
-      {indexes.slice(inSnapshot.length).map((index) => {
-        const cell = look?.cells[index - 1 - look.firstCell]
-        return (
-          <span class="slot">
-            {cell !== undefined && <LogEntry {...props} index={index} cell={cell} />}
-            {marks(index)}
-          </span>
-        )
-      })}
-      {shows(props, 'machine') && (
-        <span class={`machine ${part('machine', id)}`}>
-          {role !== 'down' && look?.machine && storeText(look.machine)}
-        </span>
-      )}
-    </div>
-  )
-}
-
-/** One entry of a member's log. */
-function LogEntry(props: LogProps & { readonly index: number; readonly cell: Cell }): JSX.Element {
-  const { record, part, id, index, cell } = props
-  const { text, note: term, isFirm: isCommitted } = cell
-  const { firm, open } = record.lens.table
-
-  const colorClasses = `term-${Number(term) % termColorCount}${isCommitted ? ' firm-entry' : ''}`
-  return (
-    <span class={`log-entry ${colorClasses} ${part(`entry-${index}`, id, `term-${term}`)}`} title={text}>
-      {shows(props, 'term') && <b>{term}</b>}
-      <Content text={text} />
-      <span class="unseen">{isCommitted ? firm : open}</span>
-    </span>
-  )
-}
-
-/** An entry's text in a full and a short form. The style sheet shows the one that fits the cell. */
-function Content({ text }: { readonly text: string }): JSX.Element {
-  // A membership entry's label is long, so it is broken into two lines.
-  const isTall = isMembershipText(text)
-  return (
-    <>
-      <small class={isTall ? 'full tall' : 'full'}>{isTall ? text.replace(' ', '\n') : text}</small>
-      <small class="short">{shortText(text)}</small>
-    </>
-  )
-}
-
-/**
- * The line below a member's name. If the run has admin operations (`errands`), the line shows whom this member takes
- * for the voters (`electorate`).
- */
-function detailOf({ plan }: Recorded, look: LogLook): string {
-  const changesMembership = plan !== undefined && plan.errands.length > 0
-  return changesMembership ? (look.electorate ?? look.detail) : look.detail
 }
 
 /**

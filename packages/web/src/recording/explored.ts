@@ -11,7 +11,7 @@ import {
   type Space,
 } from 'synod/internal/explorer'
 import type { Violation } from 'synod/internal/simulator'
-import { violationEvent, type TimedEvent } from './faults.ts'
+import { violationEvent, type TimedEvent } from './story.ts'
 import type { ExploredLens } from './explored-lens.ts'
 import type { Event, Lens, Past } from './lens.ts'
 import type { Message } from './message.ts'

@@ -26,9 +26,9 @@ function falsified(history: History): History {
 }
 
 test.each([
-  ['a valid history', (history: History) => history, undefined],
-  ['a non-linearizable history', falsified, 'linearizability'],
-])('the client history is checked at the end of a run: %s', async (_, alter, invariant) => {
+  { name: 'a valid history', alter: (history: History) => history, invariant: undefined },
+  { name: 'a non-linearizable history', alter: falsified, invariant: 'linearizability' },
+])('the client history is checked at the end of a run: $name', async ({ alter, invariant }) => {
   // The simulated protocol is Raft, whose history passes through `alter` before it is checked.
   const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(alter(history), stage))
 

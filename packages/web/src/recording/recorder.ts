@@ -8,7 +8,8 @@ import { present } from 'synod/internal/core'
 import type { Plan, SimulatedNode, Subject } from 'synod/internal/simulator'
 import type { HistoryJudge, WatchesAndLocks } from 'synod/internal/lab'
 import type { Lens, Look } from './lens.ts'
-import { Recording, type Recorded } from './recording.ts'
+import type { Recorded } from './recording.ts'
+import { Recording } from './simulated.ts'
 
 /** A function that starts recording a run of one protocol. It is unrelated to TypeScript's `Record<Key, Value>`. */
 export type Record = (plan: Plan) => Recorded

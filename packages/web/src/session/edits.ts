@@ -141,6 +141,10 @@ export function removed(plan: Plan, id: NodeId, at: number, nodes: readonly Node
   return withAdminOperation(plan, { at, nodes, type: 'remove', newcomers: [], operation: { type: 'remove', of: [id] } })
 }
 
+export function withFault(plan: Plan, fault: Fault): Plan {
+  return { ...plan, faults: [...plan.faults, fault] }
+}
+
 function withAdminOperation(plan: Plan, operation: AdminOperation): Plan {
   return { ...plan, errands: [...plan.errands, operation] }
 }

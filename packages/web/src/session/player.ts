@@ -23,6 +23,7 @@ const speedEasingMs = 200
 const stepMaxMs = 5000
 /** The zoom levels of the timeline, as factors of `messageWidthPx`. */
 const zoomFactors = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
+const initialZoomFactor = 1.25
 // The test for a quiet period runs in every frame, so it examines only this many of the latest messages and events.
 const quietCheckMessages = 500
 const quietCheckEvents = 20
@@ -62,7 +63,7 @@ export class Player {
   /** Set while the latest request is being simulated. Until then, the page shows the previous moment. */
   seek: Seek | undefined
   /** An index into `zoomFactors`. */
-  private zoomLevel = 4
+  private zoomLevel = zoomFactors.indexOf(initialZoomFactor)
   /** The actual playback speed. It moves gradually toward `speed`, or toward a multiple of it in quiet periods. */
   private easedSpeed = 1
   private readonly findGoal: FindGoal | undefined
@@ -230,7 +231,7 @@ export class Player {
     return !story.slice(-quietCheckEvents).some(({ at }) => at > from - this.record.typicalLatency && at < to)
   }
 
-  /** The time at which a move of the student enters the plan: the current moment, rounded up to keep links short. */
+  /** The time at which a student's move enters the plan: the current moment, rounded up to 0.1 ms for short links. */
   get editTime(): number {
     return Math.ceil(this.at * 10) / 10
   }

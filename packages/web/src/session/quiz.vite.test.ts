@@ -20,10 +20,10 @@ const lengths = allLessons.map(({ name, lesson: { question } }) => {
 // An answer's rank is the number of answers that are longer. With three answers, each rank should be right in about a
 // third of the lessons.
 test.each([
-  ['longest', 0],
-  ['second longest', 1],
-  ['third longest', 2],
-])('the %s answer is right about as often as any other', (_, rank) => {
+  { length: 'longest', rank: 0 },
+  { length: 'second longest', rank: 1 },
+  { length: 'third longest', rank: 2 },
+])('the $length answer is right about as often as any other', ({ rank }) => {
   const hits = lengths.filter(({ right, wrong }) => wrong.filter((length) => length > right).length === rank)
   const share = hits.length / lengths.length
 

@@ -3,7 +3,7 @@ import { ArtefactUnreadable, writeArtefact } from 'synod/internal/simulator'
 import type { Message } from '../recording/message.ts'
 import type { Recorded } from '../recording/recording.ts'
 import { rulesOff, type SwitchedPlan } from '../recording/rule-switch.ts'
-import type { Edit } from './actions.ts'
+import type { Edit } from './moves.ts'
 import { goalTime, objectionTo, playSolution, type ShownMove } from './challenge.ts'
 import { readLesson } from './course.ts'
 import { until } from './edits.ts'
@@ -160,14 +160,21 @@ export class Session {
         const { name, variant, at } = address
         const lesson = await readLesson(name)
         const origin = { title: lesson.listing.title, lesson: name, variant, omitted: rulesOff(lesson.plan) }
-        return this.showRun(await beginLessonRun(lesson, variant), at, origin, isWanted)
+        const started = await beginLessonRun(lesson, variant)
+        return this.showRun(started, at, origin, isWanted)
       }
       case 'challenge':
         return this.showChallenge(address.name, /* withSolution */ false, isWanted)
-      case 'run':
-        return this.showRun(await beginArtefact(address.run), address.at, { title: 'Shared run' }, isWanted)
-      case 'file':
-        return this.showFile(await beginArtefact(await fetchServedRun()), isWanted)
+      // The link itself contains a replay file.
+      case 'run': {
+        const started = await beginArtefact(address.run)
+        return this.showRun(started, address.at, { title: 'Shared run' }, isWanted)
+      }
+      case 'file': {
+        const replayFile = await fetchServedRun()
+        const started = await beginArtefact(replayFile)
+        return this.showFile(started, isWanted)
+      }
     }
   }
 
@@ -295,12 +302,7 @@ export class Session {
     // The replay has made a new record, so find the opened message and the selected member in it.
     const { members, messages } = player.record
     const { opened } = this
-    this.opened =
-      opened &&
-      messages.find(
-        ({ from, to, number, sent }) =>
-          from === opened.from && to === opened.to && number === opened.number && sent === opened.sent,
-      )
+    this.opened = opened && messages.find((message) => isSameMessage(message, opened))
     if (!members.includes(this.selected)) this.selected = members[0] ?? ''
   }
 
@@ -340,6 +342,11 @@ export class Session {
     if (player === undefined) throw new Error('There is no run to save')
     return player.artefact()
   }
+}
+
+/** Whether two recordings of a run mean the same message. `number` is a message's position among those on its link. */
+function isSameMessage(one: Message, other: Message): boolean {
+  return one.from === other.from && one.to === other.to && one.number === other.number && one.sent === other.sent
 }
 
 /** Turns an error into a notice for the student. */

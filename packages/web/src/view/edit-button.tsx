@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import type { Edit } from '../session/actions.ts'
+import type { Edit } from '../session/moves.ts'
 import type { FreePlayProps } from './change.ts'
 
 interface EditButtonProps extends FreePlayProps {

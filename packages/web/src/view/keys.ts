@@ -1,4 +1,5 @@
-import { actions, memberEdit } from '../session/actions.ts'
+import { actions } from '../session/actions.ts'
+import { memberEdit } from '../session/moves.ts'
 import type { Player } from '../session/player.ts'
 import type { Reading } from '../session/reading.ts'
 import type { Session } from '../session/session.ts'

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact'
 import { rulesOff } from '../recording/rule-switch.ts'
-import { toggleRule } from '../session/actions.ts'
+import { toggleRule } from '../session/moves.ts'
 import { hasRule, rules } from '../session/rules.ts'
 import type { FreePlayProps } from './change.ts'
 

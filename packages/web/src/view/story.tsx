@@ -2,7 +2,7 @@
 
 import { grouped } from 'synod/internal/simulator'
 import type { JSX } from 'preact'
-import type { TimedEvent } from '../recording/faults.ts'
+import type { TimedEvent } from '../recording/story.ts'
 import type { Recorded } from '../recording/recording.ts'
 import { firstAfter, timeOf } from '../recording/sorted.ts'
 import { Words } from './words.tsx'

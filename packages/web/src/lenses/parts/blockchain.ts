@@ -1,18 +1,16 @@
-// What the playground's three blockchains share: a member's visible state (its look), the labels of blocks and
-// payments, and the sentences about new blocks and switches of branch.
+import type { ChainBlock, ChainNodeState, ExchangeMessage, Payment, TreeEntry } from 'synod/internal/chain'
+import type { NodeId } from 'synod/internal/core'
+import type { Look, Table } from '../../recording/lens.ts'
+import type { Meaning } from '../../recording/message.ts'
+
+// What the playground's three blockchains share: a member's visible state (its look), and the labels of blocks and
+// payments.
 //
 // A member's real state (`ChainNodeState`) has a `tree` of all blocks that it knows, by ID. `applied` lists the blocks
-// of its current chain, from height 1 on, and the last of them is called its tip. `decided` lists those that it has
-// reported as confirmed or final.
+// of its current chain, from height 1 on. `decided` lists those that it has reported as confirmed or final.
 //
 // A block's ID is its hash, which is too long to use. So there are two short forms: the page tells blocks apart by
 // their _key_ (`keyOf`), and the student reads their _name_ (`nameOf`).
-
-import type { ChainBlock, ChainNodeState, ExchangeMessage, Payment, TreeEntry } from 'synod/internal/chain'
-import type { NodeId } from 'synod/internal/core'
-import type { Event, Look, Past, Table } from '../../recording/lens.ts'
-import type { Meaning } from '../../recording/message.ts'
-import { phrase, type Phrase } from '../../recording/phrase.ts'
 
 export type ShownPayment = Pick<Payment, 'from' | 'to' | 'amount' | 'sequence'>
 
@@ -102,7 +100,7 @@ export function rivalsOf<Block extends ChainBlock>(
     .map(shownBlock)
 }
 
-function shownBlock({ block, height }: TreeEntry<ChainBlock>): ShownBlock {
+export function shownBlock({ block, height }: TreeEntry<ChainBlock>): ShownBlock {
   return {
     key: keyOf(block.id),
     parent: keyOf(block.parent),
@@ -159,58 +157,6 @@ export function meaningOfExchange(message: ExchangeMessage<ChainBlock>): Meaning
     case 'recorded':
       return { kind: 'other', text: 'saved to disk' }
   }
-}
-
-/** The blocks that the member has removed from its chain since the earlier look, oldest first. */
-export function lostBlocks(now: ChainLook, before: ChainLook): readonly ShownBlock[] {
-  const lost: ShownBlock[] = []
-
-  // Walk back along the old chain, and keep a second cursor on the current chain, at no greater height. The chains are
-  // identical from the block at which the cursors meet. Every old block after that one is lost.
-  let current = now.entries().at(-1)
-  for (let old = before.entries().at(-1); old !== undefined; old = parentOf(old, before)) {
-    while (current !== undefined && current.height > old.height) current = parentOf(current, now)
-    if (current?.block.id === old.block.id) break
-
-    lost.push(shownBlock(old))
-  }
-
-  return lost.toReversed()
-}
-
-function parentOf({ block: { parent } }: TreeEntry<ChainBlock>, look: ChainLook): TreeEntry<ChainBlock> | undefined {
-  return look.entries().find(({ block }) => block.id === parent) ?? look.find(parent)
-}
-
-/**
- * Reports that a member has switched to another branch, and has `lost` blocks that way. Returns no event if it has lost
- * none. `branch` describes the new branch, as in "a chain with more work", and `why` explains the protocol's rule.
- */
-export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string, why: Phrase): readonly Event[] {
-  if (lost.length === 0) return []
-
-  const heightsText =
-    lost.length === 1 ? `block ${lost[0]?.height}` : `blocks ${lost[0]?.height} to ${lost.at(-1)?.height}`
-  const payments = lost.flatMap((block) => block.payments.map((payment) => `“${paymentText(payment)}”`)).join(', ')
-  const including = payments === '' ? '' : `, including ${payments}`
-  const text = phrase`${[id]} switches to ${branch} and discards ${heightsText}${including}`
-  return [{ phrase: text, why, tone: 'broken', isKeyEvent: true }]
-}
-
-/**
- * If the member has just produced its tip, describes that block: `block 3: a pays b 10`. Otherwise undefined. Each
- * block is described only once in a run, because `past.isNew` remembers the names that it is given.
- */
-export function newTip(id: NodeId, { blocks }: ChainLook, before: ChainLook, past: Past): string | undefined {
-  const tip = blocks.at(-1)
-  if (tip?.producer !== id) return undefined
-
-  // The member may only have switched to a branch that ends in an older block of its own.
-  const wasOnOtherBranch = before.rivals?.some(({ key }) => key === tip.key) === true
-  if (wasOnOtherBranch || !past.isNew(`produced ${tip.key}`)) return undefined
-
-  const payments = tip.payments.length === 0 ? '' : `: ${tip.payments.map(paymentText).join(', ')}`
-  return `block ${tip.height}${payments}`
 }
 
 /** Labels a client's payment, which has the form that `writePayment` returns. */

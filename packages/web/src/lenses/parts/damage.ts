@@ -1,14 +1,12 @@
 import type { NodeId } from 'synod/internal/core'
 import type { Cell, Damage, Look, Seen } from '../../recording/lens.ts'
 import { phrase } from '../../recording/phrase.ts'
-import { isMembershipText } from './store-text.ts'
 
 // When a student switches a protocol rule off, an invariant fails, and the run continues. These functions find the
-// concrete harm that follows (the damage), such as a lost write, and describe it.
+// concrete harm that follows (the damage), and describe it.
 //
 // Each receives `seen`: all visible states (looks) that the honest members have had, oldest first. A look's `cells` are
-// the last entries of the member's log, and `firstCell` is the number of entries before them. A cell has the entry's
-// `text`, its term (`note`), and whether it is committed (`isFirm`).
+// the last entries of the member's log, and `firstCell` is the number of entries before them. `isFirm` means committed.
 //
 // The functions run again and again as the run grows. The page shows only the first damage with a given `name`.
 
@@ -18,8 +16,10 @@ export function splitDecision<Shown extends Look>(
   decided: (look: Shown) => string,
 ): readonly Damage[] {
   const [first, ...rest] = seen.filter(({ look }) => decided(look) !== '')
-  const other = first && rest.find(({ look }) => decided(look) !== decided(first.look))
-  if (first === undefined || other === undefined) return []
+  if (first === undefined) return []
+
+  const other = rest.find(({ look }) => decided(look) !== decided(first.look))
+  if (other === undefined) return []
 
   return [
     {
@@ -31,14 +31,14 @@ export function splitDecision<Shown extends Look>(
 }
 
 /** A log entry as one member had it. */
-interface Entry extends Cell {
+export interface Entry extends Cell {
   /** The member. */
   readonly id: NodeId
   /** The log index, from 1. */
   readonly index: number
 }
 
-function entriesOf({ id, look: { cells, firstCell } }: Seen<Look>): readonly Entry[] {
+export function entriesOf({ id, look: { cells, firstCell } }: Seen<Look>): readonly Entry[] {
   return cells.flatMap((cell, i) => (cell === undefined ? [] : [{ ...cell, id, index: firstCell + i + 1 }]))
 }
 
@@ -58,139 +58,4 @@ export function splitOrder(seen: readonly Seen<Look>[]): readonly Damage[] {
       ]
   }
   return []
-}
-
-interface TermLook extends Look {
-  readonly term: number
-}
-
-/** The damage to a Raft cluster, from the least to the most serious. */
-export function raftDamage(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  return [...doubleVotes(seen), ...rivalLeaders(seen), ...lostEntries(seen)]
-}
-
-/** A member has voted for two candidates in one term. */
-function doubleVotes(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const firstVotes = new Map<string, NodeId>()
-  return seen.flatMap(({ id, look: { term, fields } }) => {
-    const vote = String(fields?.['votedFor'] ?? '')
-    if (vote === '') return []
-
-    const name = `vote ${id} ${term}`
-    const first = firstVotes.get(name) ?? vote
-    firstVotes.set(name, first)
-    if (first === vote) return []
-
-    return {
-      name,
-      phrase: phrase`${[id]} has voted for both ${[first, vote]} in term ${term}`,
-      why: phrase`Its vote now counts toward two majorities, so both candidates can win.`,
-    }
-  })
-}
-
-/** Two members have led the same term. */
-function rivalLeaders(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const firstLeaders = new Map<number, NodeId>()
-  return seen.flatMap(({ id, look: { term, role } }) => {
-    if (role !== 'leads') return []
-
-    const first = firstLeaders.get(term) ?? id
-    firstLeaders.set(term, first)
-    if (first === id) return []
-
-    return {
-      name: `leaders ${term}`,
-      phrase: phrase`Term ${term} has two leaders: ${[first, id]}`,
-      why: phrase`They can give different entries the same index and term, and no follower could tell those apart.`,
-    }
-  })
-}
-
-/** Whether an entry is a client's write, and not a no-op or a change of the membership. */
-function isWrite({ text }: Cell): boolean {
-  return text !== 'no-op' && !isMembershipText(text)
-}
-
-/** Whether a member's log lacks an entry. An entry before the first cell cannot be checked, and counts as present. */
-function lacks({ cells, firstCell }: Look, { index, text, note }: Entry): boolean {
-  if (index <= firstCell) return false
-
-  const cell = cells[index - 1 - firstCell]
-  return cell?.text !== text || cell.note !== note
-}
-
-/** An entry as the first member that committed it had it. */
-interface CommittedEntry extends Entry {
-  /** That member's term at the time. */
-  readonly commitTerm: number
-}
-
-/** Goes through the run, and reports each state in which a member lacks an entry that was committed. */
-function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const committedByIndex = new Map<number, CommittedEntry>()
-  const previousLooks = new Map<NodeId, Look>()
-  const found: Damage[] = []
-
-  for (const member of seen) {
-    const { id, look } = member
-    const previousLook = previousLooks.get(id)
-    previousLooks.set(id, look)
-
-    for (const entry of entriesOf(member))
-      if (entry.isFirm && !committedByIndex.has(entry.index))
-        committedByIndex.set(entry.index, { ...entry, commitTerm: look.term })
-
-    // A member that is still in an earlier term cannot be expected to have the entry.
-    const missing = [...committedByIndex.values()].filter(
-      (entry) => entry.commitTerm <= look.term && lacks(look, entry),
-    )
-    found.push(...describeLoss(member, previousLook, missing))
-  }
-
-  return found
-}
-
-/**
- * Describes what it means that a member lacks committed entries. A follower may only be behind, which is harmless. The
- * three cases below are the stages of a real loss.
- */
-function describeLoss(member: Seen<TermLook>, previousLook: Look | undefined, missing: CommittedEntry[]): Damage[] {
-  // One entry serves as the example, and a client's write makes the best one.
-  const example = missing.find(isWrite) ?? missing[0]
-  if (example === undefined) return []
-
-  const { id, look } = member
-  const { index } = example
-  const entryName = isWrite(example) ? `write ${example.text}` : `entry “${example.text}”`
-  const found: Damage[] = []
-
-  // Stage 1: a leader lacks the entry.
-  if (look.role === 'leads')
-    found.push({
-      name: `missing ${index}`,
-      phrase: phrase`${[id]} leads term ${look.term} without the committed ${entryName}`,
-      why: phrase`${[example.id]} committed it at index ${index}. Followers copy the leader’s log, so this leader will never restore it.`,
-    })
-
-  // Stage 2: a member that had the entry erases it in a later term.
-  const hadEntry = previousLook !== undefined && !lacks(previousLook, example)
-  if (hadEntry && look.term > example.commitTerm)
-    found.push({
-      name: `erased ${index}`,
-      phrase: phrase`The committed ${entryName} is erased from ${[id]}’s log`,
-      why: phrase`The new leader’s entries replace it, although a committed entry must stay forever.`,
-    })
-
-  // Stage 3: the member has committed another entry at the index of a missing one.
-  const missingAt = (logIndex: number): CommittedEntry | undefined => missing.find((entry) => entry.index === logIndex)
-  const replacement = entriesOf(member).find((entry) => entry.isFirm && missingAt(entry.index) !== undefined)
-  if (replacement !== undefined)
-    found.push({
-      name: `lost ${index}`,
-      phrase: phrase`The committed ${entryName} is lost`,
-      why: phrase`${[id]} has committed a log without it. Index ${replacement.index} was committed twice: first as “${missingAt(replacement.index)?.text ?? ''}”, and now as “${replacement.text}”.`,
-    })
-
-  return found
 }

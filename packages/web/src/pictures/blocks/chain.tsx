@@ -1,14 +1,11 @@
 import type { JSX } from 'preact'
-import { paymentText, type ChainLook } from '../../lenses/parts/blockchain.ts'
-import { isFrozen, sides } from '../../recording/faults.ts'
-import { sentence } from '../../recording/phrase.ts'
-import { lastLookAt, lookAt } from '../../recording/recording.ts'
-import { latest } from '../../recording/sorted.ts'
+import { paymentText } from '../../lenses/parts/blockchain.ts'
+import { lookAt } from '../../recording/recording.ts'
 import { Ring } from '../../view/ring.tsx'
-import { statusText } from '../../view/status-text.ts'
 import { across, columnMin, down, rowMin, type Geometry } from './geometry.ts'
 import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } from './tree.ts'
 import type { Picture, PictureProps } from '../picture.ts'
+import { MemberTable } from './member-table.tsx'
 import './chain.css'
 import './panel.css'
 
@@ -170,23 +167,25 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
   const blocks = placed.map(({ block }) => block)
   const { firm, open } = record.lens.table
 
-  // Each entry is a CSS class, its text, and whether the picture currently uses it.
+  // The legend explains only what the picture currently uses. `style` is the CSS class of an entry's sample.
+  const hasPlainPayment = blocks.some((block) => block.payments.length > 0 && !hasConflict(block, tree))
+  const hasDoubleSpend = blocks.some((block) => hasConflict(block, tree))
   const entries = [
-    ['is-firm', firm, true],
-    ['is-open', open, true],
-    ['tip', 'tip (last block)', true],
-    ['tip is-down', 'down', crashed !== undefined],
-    ['is-secret', 'secret', blocks.some(({ status }) => status === 'secret')],
-    ['is-discarded', 'discarded', blocks.some(({ status }) => status === 'discarded')],
-    ['payment', 'payment', blocks.some((block) => block.payments.length > 0 && !hasConflict(block, tree))],
-    ['payment conflict', 'conflicting payments', blocks.some((block) => hasConflict(block, tree))],
-    ['skips', 'blocks not shown', placed.some(skips)],
-  ] as const
+    { style: 'is-firm', text: firm, isUsed: true },
+    { style: 'is-open', text: open, isUsed: true },
+    { style: 'tip', text: 'tip (last block)', isUsed: true },
+    { style: 'tip is-down', text: 'down', isUsed: crashed !== undefined },
+    { style: 'is-secret', text: 'secret', isUsed: blocks.some(({ status }) => status === 'secret') },
+    { style: 'is-discarded', text: 'discarded', isUsed: blocks.some(({ status }) => status === 'discarded') },
+    { style: 'payment', text: 'payment', isUsed: hasPlainPayment },
+    { style: 'payment conflict', text: 'conflicting payments', isUsed: hasDoubleSpend },
+    { style: 'skips', text: 'blocks not shown', isUsed: placed.some(skips) },
+  ]
 
   return (
     <p class="key">
       {entries.map(
-        ([style, text, isUsed]) =>
+        ({ style, text, isUsed }) =>
           isUsed && (
             <span>
               <i class={style}>{letters[style]}</i> {text}
@@ -201,51 +200,4 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
 function Network(props: PictureProps): JSX.Element {
   // On a phone, the ring takes the height that `below` leaves, which is `networkHeight` here.
   return <Ring {...props} below={props.height - networkHeight} />
-}
-
-/** One row for each member, with what its own chain says. */
-function MemberTable({ record, at, part, select }: PictureProps): JSX.Element {
-  const { members, liars, plan } = record
-  const looks = members.map((id) => lastLookAt(record, id, at) as ChainLook | undefined)
-  // The sides of a network partition. There is only one if the network is whole.
-  const groups = sides(members, latest(record.cuts, at)?.links ?? new Set())
-
-  const remark = (id: string): string => {
-    if (lookAt(record, id, at) === undefined) return statusText(record, id, at)
-    if (isFrozen(plan, id, at)) return 'frozen'
-    return liars.includes(id) ? 'cheats' : ''
-  }
-
-  return (
-    <table>
-      <caption class={`${groups.length > 1 ? 'is-split' : ''} ${part('network')}`}>
-        {groups.length > 1 ? `Network split: ${groups.map((ids) => ids.join(', ')).join(' | ')}` : 'Network connected'}
-      </caption>
-      <thead>
-        <tr>
-          <th rowSpan={2}>As seen by</th>
-          <th rowSpan={2}>{sentence(record.lens.table.firm)} up to block</th>
-          <th colSpan={members.length}>{looks.find((look) => look !== undefined)?.perMember.title ?? 'Members'}</th>
-        </tr>
-        <tr>
-          {members.map((id) => (
-            <th>{id}</th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {members.map((id, row) => (
-          <tr class={part('member', id)}>
-            <th scope="row">
-              {select === undefined ? id : <button onClick={() => select(id)}>{id}</button>} <small>{remark(id)}</small>
-            </th>
-            <td class={part('decided', id)}>{looks[row]?.decided}</td>
-            {members.map((other, column) => (
-              <td class={part('tally', id, `of-${other}`)}>{looks[row]?.perMember.values[column]}</td>
-            ))}
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  )
 }

@@ -1,0 +1,102 @@
+import type { NodeId } from 'synod/internal/core'
+import type { LockStepSettings } from 'synod/internal/lab'
+import type { JSX } from 'preact'
+import type { LockStepMeaning } from '../../lenses/parts/lock-step.ts'
+import type { Message } from '../../recording/message.ts'
+import type { Recorded } from '../../recording/recording.ts'
+import { Arrow, fitted, hasArrived } from '../lanes/lanes.tsx'
+import type { PictureProps } from '../picture.ts'
+
+// Draws the messages that a member receives in one round, in the playground's picture for the Byzantine generals and
+// Dolev-Strong. Each member has a horizontal line (a lane), and each message is an arrow that ends in a card with its
+// value. All sizes are in pixels. `part(...names)` names an element, and returns a CSS class if a lesson highlights it.
+
+/**
+ * A message that passes a value on. `said` holds the value, its round, and its _chain_: the members through which the
+ * value claims to have come. A chain should begin with the commander, who has the original value.
+ */
+export type Relay = Message & { readonly said: NonNullable<LockStepMeaning['said']> }
+
+export interface Layout {
+  readonly roundWidth: number
+  readonly laneHeight: number
+  readonly cardWidth: number
+  readonly cardHeight: number
+  /** The vertical position of a member's line. */
+  readonly yOf: (id: NodeId) => number
+}
+
+/** The commander (`sender`) and f, the number of traitors to tolerate. A model checker's run gets the defaults. */
+export function settingsOf({ plan, members }: Recorded): Pick<LockStepSettings, 'sender' | 'faults'> {
+  return { sender: members[0] ?? '', faults: 0, ...(plan?.settings as Partial<LockStepSettings> | undefined) }
+}
+
+/**
+ * Whether a receiver accepts the chain of a message. The chain must start with the commander. In round r, it must have
+ * exactly r members, or at least r if they have signed.
+ */
+export function isValid(record: Recorded, { said: { chain, round, isSigned } }: Relay): boolean {
+  return chain[0] === settingsOf(record).sender && (isSigned ? chain.length >= round : chain.length === round)
+}
+
+export type MemberProps = PictureProps & Layout & { readonly id: NodeId }
+
+/** The messages of one round to one member. If they do not all fit, the last card counts the rest. */
+export function Inbox(props: MemberProps & { readonly left: number; readonly relays: readonly Relay[] }): JSX.Element {
+  const { record, at, part, id, left, relays, roundWidth, laneHeight, cardWidth, cardHeight, yOf } = props
+  const cardsMax = Math.max(2, Math.floor(laneHeight / (cardHeight + 4)))
+  // The cards are stacked in the order of their senders' lanes, so that the arrows do not cross.
+  const shown = relays.toSorted((a, b) => yOf(a.from) - yOf(b.from)).slice(0, cardsMax)
+
+  // A card normally has two lines: the value, and its chain. A card that is squeezed too low for that has one line,
+  // and is made wide enough for both if the column allows it.
+  const height = Math.min(cardHeight, laneHeight / shown.length - 4)
+  const isOneLine = height < 30
+  const isWidened = isOneLine && roundWidth > 200
+  const width = isWidened ? 130 : cardWidth
+  const x = left + roundWidth - width - 7
+
+  const linesOf = ({ said: { value, chain, isSigned } }: Relay): string[] => {
+    // A narrow card has no space for a check mark before each of three or more signers.
+    const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
+    const chainText = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
+
+    if (!isOneLine) return [value, chainText]
+    return [isWidened ? `${value} ${chainText}` : value]
+  }
+
+  return (
+    <>
+      {shown.map((relay, i) => {
+        const { value, round } = relay.said
+        // The stack is centered on the member's line.
+        const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
+        const isOverflowCard = i === cardsMax - 1 && relays.length > cardsMax
+        const lines = isOverflowCard ? [`${relays.length - i} more`] : linesOf(relay)
+
+        return (
+          <>
+            <Arrow {...props} message={relay} from={[left + 5, yOf(relay.from)]} to={[x, y]} />
+            {hasArrived(relay, at) && (
+              <g class={`value-card is-${isValid(record, relay) ? value : 'rejected'}`}>
+                <rect
+                  class={part('card', `to-${id}`, `from-${relay.from}`, `in-${round}`, value)}
+                  x={x}
+                  y={y - height / 2}
+                  width={width}
+                  height={height}
+                  rx={5}
+                />
+                {lines.map((line, row) => (
+                  <text x={x + width / 2} y={y + (row - (lines.length - 1) / 2) * 0.43 * height}>
+                    {fitted(line, width)}
+                  </text>
+                ))}
+              </g>
+            )}
+          </>
+        )
+      })}
+    </>
+  )
+}

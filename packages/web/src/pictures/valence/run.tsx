@@ -1,0 +1,197 @@
+import type { ComponentChildren, JSX } from 'preact'
+import type { PaxosLook } from '../../lenses/paxos/look.ts'
+import { phrase } from '../../recording/phrase.ts'
+import { lastLookAt } from '../../recording/recording.ts'
+import { hueOf } from '../../view/hues.ts'
+import { Words } from '../../view/words.tsx'
+import { Edge, zoneOf, type ViewProps } from './zones.tsx'
+
+// The views of the playground's FLP picture that show the real run and its possible starts. Each configuration is drawn
+// in a column (a zone) that says which values can still be decided: `only-0`, `both` or `only-1`.
+//
+// The scheduler is the adversary that keeps the run bivalent. For each step, `scheduler.junction(step)` returns the
+// event that it has `taken`, any event that it has `held` back, and the `futures`: the values that can still be
+// decided. `part(...names)` names an element, and returns a CSS class if the lesson highlights it.
+
+/** How many earlier configurations are shown while the scheduler works around a message. */
+const earlierMax = 3
+
+/** Includes both ends. */
+function range(from: number, to: number): number[] {
+  return Array.from({ length: to - from + 1 }, (_, i) => from + i)
+}
+
+/** The current configuration, the recent ones in which an event was held back, and the decisions that are possible. */
+export function LatestSteps(props: ViewProps): JSX.Element {
+  const { scheduler, at, part } = props
+
+  // Start at the first recent step in which an event was held back. If there is none, show only the current step.
+  const recentSteps = range(Math.max(0, at - earlierMax), at)
+  const first = recentSteps.find((step) => scheduler.junction(step)?.held !== undefined) ?? at
+  const { futures = [] } = scheduler.junction(at) ?? {}
+
+  return (
+    <>
+      {range(first, at).map((step) => (
+        <>
+          {step > 0 && <Edge words={scheduler.junction(step - 1)?.taken} labelClass={part(`taken-${step - 1}`)} />}
+          <div class="valence-row">
+            <Configuration {...props} at={step} />
+            <Held {...props} at={step} />
+          </div>
+        </>
+      ))}
+      <div class="valence-row valence-futures">
+        {/* A curve from the middle to the left (x = 0) for the value 0, and to the right (x = 2) for the value 1. */}
+        <svg class="both" viewBox="0 0 2 2" preserveAspectRatio="none" aria-hidden="true">
+          {futures.map(({ value }) => (
+            <path class={zoneOf(value)} d={`M1 0Q1 1 ${2 * Number(value)} 1`} />
+          ))}
+        </svg>
+        <small class="both">possible futures</small>
+        {futures.map(({ value, actors }) => (
+          <p class={`valence-exit ${zoneOf(value)} ${part('future', zoneOf(value), `by-${actors.join('')}`)}`}>
+            <span>
+              <Words of={phrase`${actors} could`} />
+            </span>
+            <b class="valence-bit">decide {value}</b>
+          </p>
+        ))}
+      </div>
+    </>
+  )
+}
+
+/** A 0 or a 1 in its color, or a dash if there is no value. */
+function Bit({ value = '' }: { readonly value: string | undefined }): JSX.Element {
+  return value === '' ? (
+    <span>–</span>
+  ) : (
+    <b class="valence-bit" style={{ '--hue': hueOf(value) }}>
+      {value}
+    </b>
+  )
+}
+
+/** A table of each member's Paxos state at one step, in the column of its zone. */
+function Configuration({ record, scheduler, at, part }: ViewProps): JSX.Element {
+  const { members } = record
+  const { futures = [] } = scheduler.junction(at) ?? {}
+  const zone = zoneOf(futures.length === 1 ? futures[0]?.value : undefined)
+  const looks = members.map((id) => lastLookAt(record, id, at) as PaxosLook | undefined)
+
+  const renderRow = (label: string, cells: ComponentChildren): JSX.Element => (
+    <>
+      <small>{label}</small>
+      {cells}
+    </>
+  )
+
+  return (
+    <div
+      class={`valence-state ${zone} ${part(`state-${at}`, zone)}`}
+      style={{ gridTemplateColumns: `auto repeat(${members.length}, 1fr)` }}
+    >
+      {renderRow(
+        `step ${at}`,
+        members.map((id) => <b>{id}</b>),
+      )}
+      {at === 0 &&
+        renderRow(
+          'input',
+          looks.map((look) => <Bit value={look?.input} />),
+        )}
+      {renderRow(
+        'promised',
+        looks.map((look) => <span>{look?.promised === '' ? '–' : look?.promised}</span>),
+      )}
+      {renderRow(
+        'accepted',
+        looks.map((look) => <Bit value={look?.accepted} />),
+      )}
+    </div>
+  )
+}
+
+/** The event that the scheduler holds back at this step, because it would leave the bivalent zone. */
+function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
+  const held = scheduler.junction(at)?.held
+  if (held === undefined) return null
+
+  const zone = zoneOf(held.value)
+  return (
+    <p class={`valence-exit ${zone} ${part(`held-${at}`, zone)}`}>
+      <span>
+        if <Words of={held.event} />
+      </span>
+      <b>held back</b>
+    </p>
+  )
+}
+
+/**
+ * Lemma 2: some initial configuration is bivalent. The view changes the members' inputs from 0 to 1, one at a time and
+ * from the last member on (000, 001, 011, 111), and draws each configuration in its zone.
+ */
+export function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Element {
+  const renderStart = (ones: number): JSX.Element => {
+    const inputs = '1'.repeat(ones).padStart(members.length, '0')
+    const zone = zoneOf(scheduler.outcome(inputs))
+
+    return (
+      <>
+        {ones > 0 && <Edge words={phrase`change ${[members.at(-ones) ?? '']}’s input`} />}
+        <div class="valence-row">
+          {zone !== 'both' && <i class={`both valence-elbow to-${zone}`} />}
+          <div
+            class={`valence-state ${zone} ${part(`inputs-${inputs}`, zone)}`}
+            style={{ gridTemplateColumns: `repeat(${members.length}, 1fr)` }}
+          >
+            {members.map((id) => (
+              <b>{id}</b>
+            ))}
+            {members.map((_, i) => (
+              <Bit value={inputs[i]} />
+            ))}
+          </div>
+        </div>
+      </>
+    )
+  }
+
+  return <>{range(0, members.length).map(renderStart)}</>
+}
+
+/** Each message that was held back, and when it was delivered after all. */
+export function WholeRun(props: ViewProps): JSX.Element {
+  const { scheduler, at } = props
+  const isHeld = (step: number): boolean => step >= 0 && scheduler.junction(step)?.held !== undefined
+  // A detour is a series of steps in which the scheduler holds a message back. These are the first steps of each.
+  const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
+
+  const renderDetour = (step: number, i: number): JSX.Element => {
+    // `released` is the first step that no longer holds the message. That step delivers it, so the configuration in
+    // which it has arrived has the next number.
+    const released = range(step, at - 1).find((later) => !isHeld(later))
+    const stepsSincePreviousDetour = step - (starts[i - 1] ?? 0)
+    return (
+      <>
+        <Edge words={phrase`${stepsSincePreviousDetour} steps`} />
+        <div class="valence-row">
+          <p class="valence-state both">
+            <b>step {step}</b>
+            <span>{released === undefined ? 'message still held' : `message held until ${released + 1}`}</span>
+          </p>
+          <Held {...props} at={step} />
+        </div>
+      </>
+    )
+  }
+
+  return (
+    <>
+      {starts.map(renderDetour)}
+      <Edge words={phrase`and so on`} />
+    </>
+  )
+}

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { partsOf } from '../../test/fixtures/session/drawing.ts'
+import { progressAt } from '../pictures/pbft/bands.ts'
+import { clientAt } from '../pictures/pbft/client.tsx'
+import { matches } from '../pictures/picture.ts'
+import { openLesson } from '../../test/fixtures/session/student.ts'
+
+// The PBFT picture draws what the lessons speak of. `progressAt` groups its messages into a column (a band) for each
+// phase. `#s=NAME&step=N` opens a lesson. That step counts from 1, and the page that `turnTo` takes counts from 0.
+
+test('a pre-prepare has a label even if no replica accepts its request', async () => {
+  const reading = await openLesson('#s=a-lying-primary')
+  reading.turnTo(7)
+
+  // A label is a part of the picture with the names `label PHASE REPLICA`.
+  const widthForTwoViews = 1400
+  const labels = partsOf(reading, widthForTwoViews).filter((names) => matches('label pre-prepare', names))
+  const labeledReplicas = labels.map((names) => names.at(-1))
+
+  const receiversInView0 = ['b', 'c', 'd']
+  const receiversInView1 = ['a', 'c', 'd']
+  expect(labeledReplicas).toEqual([...receiversInView0, ...receiversInView1])
+})
+
+test('a relayed new-view message is not drawn if the primary’s has arrived', async () => {
+  const { run, at } = await openLesson('#s=why-commit&step=7')
+
+  const band = progressAt(run.record, at).bands.find(({ phase }) => phase === 'new-view')
+  // Only the new primary, b, is drawn as a sender: once for each of the other three replicas.
+  expect(band?.arrows.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
+})
+
+test('the PBFT client has the replies that the lesson speaks of', async () => {
+  const reading = await openLesson('#s=three-phases')
+
+  const repliesByPage = [
+    { page: 5, replies: [] },
+    { page: 7, replies: ['b'] },
+    { page: 8, replies: ['b', 'd'] },
+    { page: 9, replies: ['a', 'b', 'c'] },
+  ]
+
+  for (const { page, replies } of repliesByPage) {
+    reading.turnTo(page)
+    const { run, at } = reading
+
+    const client = clientAt(run.record, at, progressAt(run.record, at))
+
+    expect(client, `page ${page}`).toMatchObject({ replies, needed: 2 })
+  }
+})
