@@ -1,5 +1,5 @@
 import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../assembly/names/index.ts'
-import { checkSpelling } from '../core/index.ts'
+import { anyValue, checkReleasedOptions, checkSpelling, type Rules } from '../core/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
 import { checkName } from './names.ts'
 import { silent, type ReplicateOptions } from './options.ts'
@@ -15,6 +15,34 @@ type OptionsToCheck = AddressOptions &
     readonly keyRetention?: number
     readonly leaderPriority?: number
   }
+
+/** Lists the names of the options. Their values are checked by the functions below, which give more specific advice. */
+const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>> = {
+  node: anyValue,
+  members: anyValue,
+  data: anyValue,
+  machine: anyValue,
+  listen: anyValue,
+  tls: anyValue,
+  tlsFiles: anyValue,
+  insecure: anyValue,
+  perform: anyValue,
+  concurrentEffects: anyValue,
+  effectTimeout: anyValue,
+  keyRetention: anyValue,
+  clients: anyValue,
+  engine: anyValue,
+  signing: anyValue,
+  join: anyValue,
+  log: anyValue,
+  signal: anyValue,
+  timeout: anyValue,
+  snapshotEntries: anyValue,
+  electionTimeout: anyValue,
+  leaderPriority: anyValue,
+  acceptRevertedMajority: anyValue,
+  holdUpgrade: anyValue,
+}
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
 function checkTypes(options: Readonly<Record<string, unknown>>): void {
@@ -53,7 +81,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
 
 /**
  * Throws if any of these objects has `execution: 'leader'`, which belongs in the machine's definition. Other unknown
- * fields are ignored. Ignoring this one would run nondeterministic commands on every member, and they would diverge.
+ * fields are no error. Ignoring this one would run nondeterministic commands on every member, and they would diverge.
  */
 function refuseMisplacedExecution(...places: readonly Readonly<Record<string, unknown>>[]): void {
   if (places.some((place) => place['execution'] === 'leader'))
@@ -95,8 +123,11 @@ function checkVersions(versions: unknown): void {
  */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
   checkTypes({ ...options, machine })
-  // Unknown options are ignored, except that a likely misspelling of one of these names is an error.
+
+  // Released programs may pass unknown options, so those only cause a warning. A likely misspelling of one of these
+  // three names is an error, because starting without the option can have effects that cannot be undone.
   checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
+  checkReleasedOptions('replicate', options, knownOptions)
 
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)

@@ -74,7 +74,7 @@ export class Events {
     const { readiness } = this
     if (this.isStopped) return 'it is stopping'
     if (this.awaitsMigration) return this.parts.transitions.obstacle
-    if (readiness === undefined) return 'it waits for a quorum, or is catching up'
+    if (readiness === undefined) return 'it is catching up, or waits for a quorum (in a new cluster, for all members)'
     if (readiness.type === 'ready') return undefined
     return readiness.type === 'unhealthy' ? readiness.reason : 'it reaches no quorum'
   }

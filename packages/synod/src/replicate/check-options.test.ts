@@ -1,0 +1,38 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { checkOptions } from './check-options.ts'
+
+// JavaScript callers can misspell an option of `replicate`. It must not be ignored in silence.
+
+const validOptions = {
+  node: 'a',
+  members: { a: 'localhost:7001' },
+  data: 'a.data',
+  machine: { initial: () => 0, apply: () => 0 },
+}
+
+function spyOnWarnings() {
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => emitWarning.mockRestore())
+  return emitWarning
+}
+
+test('a misspelled option causes a warning that suggests the right name', () => {
+  const emitWarning = spyOnWarnings()
+  const options = { ...validOptions, electionTimout: 500 }
+
+  checkOptions(options)
+
+  expect(emitWarning).toHaveBeenCalledExactlyOnceWith(
+    'replicate has no option `electionTimout`: did you mean `electionTimeout`?',
+    'IgnoredOptionWarning',
+  )
+})
+
+test('known options cause no warning', () => {
+  const emitWarning = spyOnWarnings()
+  const options = { ...validOptions, electionTimeout: 500 }
+
+  checkOptions(options)
+
+  expect(emitWarning).not.toHaveBeenCalled()
+})
