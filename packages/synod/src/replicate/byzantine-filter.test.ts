@@ -71,7 +71,8 @@ test.each([
 ])('an operation that $flaw is skipped, and halts no member', ({ bytes }) => {
   const log = logWithSessionOfA()
 
-  expect(log.append('b', bytes)).toBe('skipped')
+  // The commands are in a's own session, so the flaw is the only reason to skip them.
+  expect(log.append('a', bytes)).toBe('skipped')
 
   expect(log.state).toBe(0)
 })

@@ -12,7 +12,7 @@ import { Scribe, Scribes } from '../../test/fixtures/runtime/scribes.ts'
 
 const neverResolves = async (): Promise<never> => new Promise(() => {})
 
-test('a failed start releases the directory and the port', async () => {
+test('a failed start releases the directory', async () => {
   const scribes = new Scribes()
   const b = await scribes.start('b')
 

@@ -1,3 +1,5 @@
+
+import { setTimeout as sleep } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
 import { Malformed, simpleMembership } from '../../core/index.ts'
@@ -38,13 +40,22 @@ test('asking fails if nothing listens at the address', async () => {
   await expect(askForIntroduction(nobody, timeoutMs)).rejects.toThrow('ECONNREFUSED')
 })
 
-test('an incomplete request causes no warning', async () => {
+test('a request that arrives one byte at a time is answered, and causes no warning', async () => {
   const a = await start('a')
-
-  // A process asks for an introduction by sending "SYNQ".
   const slow = await dial(a.port)
-  for (const byte of utf8('SYN')) slow.write(Uint8Array.of(byte))
+  const responses: unknown[] = []
+  slow.on('data', (bytes) => responses.push(bytes))
+  // A request is "SYNQ", followed by the version in four bytes.
+  const request = [...utf8('SYNQ'), 2, 0, 0, 0]
+
+  // The pauses let the transport read each byte separately.
+  for (const byte of request) {
+    slow.write(Uint8Array.of(byte))
+    await sleep(10)
+  }
+
   expect(a.warnings).toEqual([])
+  await expect.poll(() => responses).not.toEqual([])
 })
 
 const sample = {

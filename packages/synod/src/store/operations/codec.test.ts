@@ -31,6 +31,16 @@ test('every operation round-trips through the codec, including all 64 bits of an
   )
 })
 
+/** Returns undefined if the bytes are refused as `Malformed`. Any other error fails the test. */
+function decodedUnlessMalformed(bytes: Uint8Array): ReturnType<typeof decoded> | undefined {
+  try {
+    return decoded(bytes)
+  } catch (error) {
+    if (error instanceof Malformed) return undefined
+    throw error
+  }
+}
+
 test('damaged bytes either throw Malformed or decode to another valid operation', () => {
   const damage = fc.array(fc.record({ at: fc.nat(400), to: fc.nat(255) }), { minLength: 1, maxLength: 4 })
 
@@ -40,12 +50,9 @@ test('damaged bytes either throw Malformed or decode to another valid operation'
       const bytes = encoded(operation).slice(0, length)
       for (const { at, to } of changes) if (at < bytes.length) bytes[at] = to
 
-      try {
-        const read = decoded(bytes)
-        expect(decoded(encoded(read))).toEqual(read)
-      } catch (error) {
-        expect(error).toBeInstanceOf(Malformed)
-      }
+      const read = decodedUnlessMalformed(bytes)
+
+      if (read !== undefined) expect(decoded(encoded(read))).toEqual(read)
     }),
     { numRuns: 1000 },
   )
