@@ -72,10 +72,10 @@ describe('a planted defect is found:', () => {
     const parts = ['README.md', 'index.ts', 'messages.ts', 'invariants.ts', 'codec.ts', 'x.test.ts']
     const whole = parts.map((part) => file(`packages/synod/src/protocols/x/${part}`))
     expect(incompleteProtocols(whole, ['./x'])).toEqual([])
-    expect(incompleteProtocols(whole, ['.'])).toEqual(['protocols/x has no the export ./x'])
+    expect(incompleteProtocols(whole, ['.'])).toEqual(['protocols/x lacks the export ./x'])
     for (const [i, part] of parts.entries()) {
       const found = incompleteProtocols(whole.toSpliced(i, 1), ['./x'])
-      expect(found, part).toEqual([`protocols/x has no ${part.endsWith('.test.ts') ? 'a test' : part}`])
+      expect(found, part).toEqual([`protocols/x lacks ${part.endsWith('.test.ts') ? 'a test' : part}`])
     }
   })
 

@@ -134,7 +134,7 @@ export function incompleteProtocols(files: readonly SourceFile[], exports: reado
     const missing = partsOfProtocol.filter((part) => !paths.has(`${folder}${name}/${part}`))
     if (![...paths].some((path) => path.endsWith('.test.ts'))) missing.push('a test')
     if (!exports.includes(`./${name}`)) missing.push(`the export ./${name}`)
-    return missing.map((part) => `protocols/${name} has no ${part}`)
+    return missing.map((part) => `protocols/${name} lacks ${part}`)
   })
 }
 
