@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { askForIntroduction } from 'synod/internal/runtime'
 import { expect, test } from 'vitest'
 import { startServer } from '../src/member/server.ts'
-import { memberConfigs, simulatedEngines } from '../src/simulation/member-program.ts'
+import { memberConfigs, simulatedEngines } from '../src/simulation/member-configs.ts'
 import { simulateCluster } from '../src/simulation/simulate-cluster.ts'
 
 // Goal: joining and stopping work over slow links. Method: simulated machines, with a latency in milliseconds.

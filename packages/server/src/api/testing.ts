@@ -12,7 +12,7 @@
  *
  * @module
  */
-export type { FaultType } from '../simulation/faults.ts'
+export type { FaultType } from '../simulation/fault-types.ts'
 export type { SpeedOptions } from '../simulation/os/speeds.ts'
 export { simulateCluster } from '../simulation/simulate-cluster.ts'
 export type { SimulateClusterOptions } from '../simulation/options.ts'

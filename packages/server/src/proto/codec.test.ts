@@ -15,7 +15,7 @@ import { messages } from './schema.ts'
 const names = Object.keys(messages) as MessageName[]
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 
-const values = {
+const anyScalar = {
   bool: fc.boolean(),
   bytes: fc.uint8Array({ maxLength: 5 }),
   string: fc.string({ unit: 'binary', maxLength: 5 }),
@@ -28,19 +28,18 @@ const values = {
   thousandths: fc.nat().map((count) => count / 1000),
 }
 
-/** Sets every field that etcd has too, and the first of each oneof. */
+/** Generates random messages. They set all of etcd's fields, except that a oneof gets only its first field. */
 function anyMessage({ byNumber }: Message): fc.Arbitrary<Record<string, unknown>> {
-  const all = [...byNumber.values()]
-  const fields = all.filter(
-    (field) => field.oneof === undefined || field === all.find(({ oneof }) => oneof === field.oneof),
-  )
+  const etcdFields = [...byNumber.values()]
+  const isFirstOfOneof = (field: Field): boolean => field === etcdFields.find(({ oneof }) => oneof === field.oneof)
+  const fields = etcdFields.filter((field) => field.oneof === undefined || isFirstOfOneof(field))
   return fc.record(Object.fromEntries(fields.map((field) => [field.property, anyValue(field)])))
 }
 
 function anyValue({ type, repeated }: Field): fc.Arbitrary<unknown> {
   let element: fc.Arbitrary<unknown>
   if (type.kind === 'message') element = anyMessage(type.message())
-  else element = values[type.kind === 'enum' ? 'int32' : type.name]
+  else element = anyScalar[type.kind === 'enum' ? 'int32' : type.name]
   return repeated ? fc.array(element, { maxLength: 2 }) : element
 }
 
@@ -58,15 +57,15 @@ test('every message survives a round trip through protobufjs', () => {
   }
 })
 
-test('fields have their TypeScript names, and ids keep all 64 bits', () => {
+test("encoding maps the TypeScript names to etcd's, and keeps all 64 bits of an ID", () => {
   const id = 2n ** 64n - 1n
   const bytes = encode('MemberUpdateRequest', { id, peerUrls: ['http://a:1', ''] })
   expect(reference.decode('MemberUpdateRequest', bytes)).toEqual({ ID: String(id), peerURLs: ['http://a:1', ''] })
+})
 
-  expect(decode('LeaseGrantRequest', reference.encode('LeaseGrantRequest', { TTL: 60, ID: '-5' }))).toEqual({
-    ttl: 60,
-    id: -5n,
-  })
+test("decoding maps etcd's names to the TypeScript ones, and keeps the sign of a lease ID", () => {
+  const bytes = reference.encode('LeaseGrantRequest', { TTL: 60, ID: '-5' })
+  expect(decode('LeaseGrantRequest', bytes)).toEqual({ ttl: 60, id: -5n })
 })
 
 test('defaults are not written, and absent fields are read as their defaults', () => {
@@ -77,9 +76,12 @@ test('defaults are not written, and absent fields are read as their defaults', (
 test('a field of a oneof is written even with its default, and the last one counts', () => {
   const name = 'grpc.reflection.v1.ServerReflectionRequest'
 
-  expect(encode(name, { listServices: '' })).toEqual(hex('3a00'))
-  // `listServices` and then `fileByFilename`, which belong to the same oneof.
-  expect(decode(name, hex('3a00 1a0178'))).toEqual({ host: '', fileByFilename: 'x' })
+  // Two fields of the same oneof, each as its tag, its length and its text.
+  const emptyListServices = '3a 00'
+  const fileByFilenameX = '1a 01 78'
+
+  expect(encode(name, { listServices: '' })).toEqual(hex(emptyListServices))
+  expect(decode(name, hex(emptyListServices + fileByFilenameX))).toEqual({ host: '', fileByFilename: 'x' })
 })
 
 test("Synod's own fields of a status keep their numbers, and etcd's clients skip them", () => {
@@ -94,13 +96,13 @@ test("Synod's own fields of a status keep their numbers, and etcd's clients skip
 
 // In this message, field 1 (tag 0a) is a string, and field 3 (tag 1a) is a nested message. A length follows both tags.
 test.each([
-  ['0800', 'proto: wrong wireType = 0, expected 2'],
-  ['0a01ff', 'proto: a string contains invalid UTF-8'],
-  ['0a0501', 'unexpected EOF'],
-  ['1a0108 01', 'unexpected EOF'],
-  ['0000', 'proto: illegal tag 0 (wire type 0)'],
-  ['3b3c', 'proto: illegal wireType 3'],
-])('the malformed message %s is refused', (bytes, error) => {
+  { flaw: 'a number in place of a string', bytes: '08 00', error: 'proto: wrong wireType = 0, expected 2' },
+  { flaw: 'invalid UTF-8', bytes: '0a 01 ff', error: 'proto: a string contains invalid UTF-8' },
+  { flaw: 'a string that is cut short', bytes: '0a 05 01', error: 'unexpected EOF' },
+  { flaw: 'a field that overruns its nested message', bytes: '1a 01 08 01', error: 'unexpected EOF' },
+  { flaw: 'the field number 0', bytes: '00 00', error: 'proto: illegal tag 0 (wire type 0)' },
+  { flaw: 'a group, which is obsolete', bytes: '3b 3c', error: 'proto: illegal wireType 3' },
+])('a message with $flaw is refused', ({ bytes, error }) => {
   expect(() => decode('AuthUserAddRequest', hex(bytes))).toThrow(new WireError(error))
 })
 

@@ -16,7 +16,7 @@ export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array):
   // limits of its own, which the KV service applies.
   const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
   const input = isLimited ? new RequestReader(bytes) : new ProtoReader(bytes)
-  return readMessage(input, message(name), 0) as Decoded<Name>
+  return readMessage(input, message(name)) as Decoded<Name>
 }
 
 export function encode<Name extends MessageName>(name: Name, value: Encodable<Name>): Uint8Array {
@@ -50,7 +50,7 @@ export function rpc<Path extends UnaryPath>(path: Path, fields?: RequestOf<Path>
   return [
     path,
     (out) => writeMessage(out, request, fields ?? {}),
-    (input) => readMessage(input, response, 0) as ResponseOf<Path>,
+    (input) => readMessage(input, response) as ResponseOf<Path>,
   ]
 }
 
@@ -59,7 +59,8 @@ type Properties = Record<string, unknown>
 /** Bounds the recursion. Only transactions can nest this deeply, and their handwritten codec has a limit of its own. */
 const depthMax = 100
 
-function readMessage(input: ProtoReader, { fields }: Message, depth: number): Properties {
+/** `depth` is the number of messages that enclose this one. */
+function readMessage(input: ProtoReader, { fields }: Message, depth = 0): Properties {
   if (depth > depthMax) throw new WireError('proto: exceeded max recursion depth')
 
   const result: Properties = {}

@@ -1,5 +1,6 @@
 import type { MethodPath } from './message-types.ts'
-import { enums, firstOwnField, messages, methods, renamedFields, scalars, unlistedMessages } from './schema.ts'
+import { enums, firstOwnField, messages, methods, renamedFields, scalars } from './schema.ts'
+import { unlistedMessages } from './unlisted-messages.ts'
 
 // schema.ts defines etcd's API in compact tables, where types refer to each other by name. This file converts the
 // tables into linked objects, for the codec, the JSON gateway and gRPC reflection. Each message is converted when it is

@@ -14,10 +14,12 @@ declare module 'vitest' {
   }
 }
 
-const protos = inject('published')['interfaces'] ?? ''
-const wellKnown = dirname(createRequire(import.meta.url).resolve('protobufjs/package.json'))
+const protoFolder = inject('published')['interfaces'] ?? ''
+/** The files import Google's standard definitions, which come with protobufjs. */
+const protobufjsFolder = dirname(createRequire(import.meta.url).resolve('protobufjs/package.json'))
 const root = new protobuf.Root()
-root.resolvePath = (_, target): string => join(target.startsWith('google/protobuf') ? wellKnown : protos, target)
+root.resolvePath = (_, target): string =>
+  join(target.startsWith('google/protobuf') ? protobufjsFolder : protoFolder, target)
 root.loadSync(
   [
     'etcd/api/etcdserverpb/rpc.proto',
@@ -29,13 +31,14 @@ root.loadSync(
 )
 root.resolveAll()
 
+/** The option `google.api.http` of a method, which gives its path in the JSON gateway, and perhaps a second one. */
 interface HttpRule {
   readonly post: string
   readonly additional_bindings?: HttpRule
 }
 
-/** The methods in the published files. */
-const published = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
+/** The methods of etcd's own packages. */
+const publishedMethods = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
   .flatMap((name) => root.define(name).nestedArray)
   .flatMap((item) => (item instanceof protobuf.Service ? item.methodsArray : []))
 
@@ -44,60 +47,61 @@ const published = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
  * the load report. They do have HealthList, but with a map where our schema has a list.
  */
 const isPublished = (name: string): boolean => !/grpc\.reflection\.|HealthList|[./]Load|StoredPrefix/.test(name)
+/** The full name, without the leading dot that protobufjs adds. */
 const nameOf = (item: protobuf.ReflectionObject | null): string | undefined => item?.fullName.slice(1)
 const pathOf = (method: protobuf.Method): string => `/${nameOf(method.parent)}/${method.name}`
 
 test('the methods and their messages match the published ones', () => {
   const ours = apiMethods()
     .filter(({ method }) => !method.startsWith('/grpc.') && isPublished(method))
-    .map(({ method, isClientStreaming, request, isServerStreaming, response }) => [
-      method,
+    .map(({ method, isClientStreaming, request, isServerStreaming, response }) => ({
+      path: method,
       isClientStreaming,
-      request.name,
+      request: request.name,
       isServerStreaming,
-      response.name,
-    ])
-  const theirs = published.map((method) => [
-    pathOf(method),
-    method.requestStream === true,
-    nameOf(method.resolvedRequestType),
-    method.responseStream === true,
-    nameOf(method.resolvedResponseType),
-  ])
+      response: response.name,
+    }))
+  const theirs = publishedMethods.map((method) => ({
+    path: pathOf(method),
+    isClientStreaming: method.requestStream === true,
+    request: nameOf(method.resolvedRequestType),
+    isServerStreaming: method.responseStream === true,
+    response: nameOf(method.resolvedResponseType),
+  }))
 
   expect(ours).toEqual(theirs)
 })
 
 test('the paths of the JSON gateway match the published ones', () => {
-  const paths = published.flatMap((method) => {
+  // Both sides are lists of pairs: an HTTP path, and the gRPC method that it calls.
+  const theirs = publishedMethods.flatMap((method) => {
     const options = (method.parsedOptions ?? []) as readonly Readonly<Record<string, HttpRule>>[]
     const rule = options.map((option) => option['(google.api.http)']).find((found) => found !== undefined)
     const bindings = [rule, rule?.additional_bindings].filter((binding) => binding !== undefined)
     return bindings.map(({ post }) => [post, pathOf(method)])
   })
-  const ours = [...gatewayRoutes].filter(([, { method }]) => isPublished(method))
+  const publishedRoutes = [...gatewayRoutes].filter(([, { method }]) => isPublished(method))
+  const ours = publishedRoutes.map(([path, { method }]) => [path, method])
 
-  expect(Object.fromEntries(ours.map(([path, { method }]) => [path, method]))).toEqual(Object.fromEntries(paths))
+  expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs))
 })
 
 test.each(apiMessages().filter(({ name }) => isPublished(name)))('message $name', ({ name, byNumber }) => {
-  const ours = [...byNumber.values()].map(({ name: field, number, repeated, oneof, type }) => {
+  const ours = [...byNumber.values()].map(({ name: fieldName, number, repeated, oneof, type }) => {
     let typeName: string = type.kind
     if (type.kind === 'message') typeName = type.message().name
     else if (type.kind === 'enum') typeName = type.name
-    return [field, number, repeated, oneof, typeName]
+    return { fieldName, number, repeated, oneof, typeName }
   })
-  const { fieldsArray } = root.lookupType(name)
+  const theirs = root.lookupType(name).fieldsArray.map((field) => ({
+    fieldName: field.name,
+    number: field.id,
+    repeated: field.repeated,
+    oneof: field.partOf?.name,
+    typeName: nameOf(field.resolvedType) ?? field.type,
+  }))
 
-  expect(ours).toEqual(
-    fieldsArray.map((field) => [
-      field.name,
-      field.id,
-      field.repeated,
-      field.partOf?.name,
-      nameOf(field.resolvedType) ?? field.type,
-    ]),
-  )
+  expect(ours).toEqual(theirs)
 })
 
 test.each(apiEnums)('enum $name', ({ name, byName }) => {

@@ -1,23 +1,11 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decode, encode } from '../../test/fixtures/reference.ts'
-import {
-  readTimeToLive,
-  writeKeepAlive,
-  writeLeases,
-  writeTimeToLive,
-  ProtoReader,
-  ProtoWriter,
-} from 'synod/internal/wire'
+import { bytesWrittenBy } from '../../test/fixtures/proto/written-bytes.ts'
+import { readTimeToLive, writeKeepAlive, writeLeases, writeTimeToLive, ProtoReader } from 'synod/internal/wire'
 
 // Goal: the handwritten codecs for leases match the .proto files. Method: protobufjs, the reference implementation,
 // reads what they write, and vice versa.
-
-function written(write: (out: ProtoWriter) => void): Uint8Array {
-  const out = new ProtoWriter()
-  write(out.reset())
-  return out.finish().slice()
-}
 
 const anyId = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
 /** The remaining seconds are -1 if the lease does not exist. */
@@ -25,34 +13,33 @@ const anyRemainingTtl = fc.integer({ min: -1 })
 const anyGrantedTtl = fc.maxSafeNat()
 const anyKeys = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 3 })
 
-test('LeaseTimeToLive matches the reference', () => {
+test('a LeaseTimeToLive request is read as the reference writes it', () => {
   fc.assert(
-    fc.property(
-      anyId,
-      fc.boolean(),
-      anyRemainingTtl,
-      anyGrantedTtl,
-      anyKeys,
-      (id, wantsKeys, ttl, granted, attached) => {
-        const request = encode('LeaseTimeToLiveRequest', { ID: String(id), keys: wantsKeys })
-        expect(readTimeToLive(new ProtoReader(request))).toEqual({ id, keys: wantsKeys })
+    fc.property(anyId, fc.boolean(), (id, wantsKeys) => {
+      const request = encode('LeaseTimeToLiveRequest', { ID: String(id), keys: wantsKeys })
+      expect(readTimeToLive(new ProtoReader(request))).toEqual({ id, keys: wantsKeys })
+    }),
+  )
+})
 
-        const response = written((out) => writeTimeToLive(out, id, ttl, granted, attached))
-        expect(decode('LeaseTimeToLiveResponse', response)).toMatchObject({
-          ID: String(id),
-          TTL: String(ttl),
-          grantedTTL: String(granted),
-          keys: attached.map((key) => Buffer.from(key).toString('base64')),
-        })
-      },
-    ),
+test('a LeaseTimeToLive response is written as the reference reads it', () => {
+  fc.assert(
+    fc.property(anyId, anyRemainingTtl, anyGrantedTtl, anyKeys, (id, remainingTtl, grantedTtl, keys) => {
+      const response = bytesWrittenBy((out) => writeTimeToLive(out, id, remainingTtl, grantedTtl, keys))
+      expect(decode('LeaseTimeToLiveResponse', response)).toMatchObject({
+        ID: String(id),
+        TTL: String(remainingTtl),
+        grantedTTL: String(grantedTtl),
+        keys: keys.map((key) => Buffer.from(key).toString('base64')),
+      })
+    }),
   )
 })
 
 test('LeaseLeases keeps the order of its IDs', () => {
   fc.assert(
     fc.property(fc.array(anyId, { maxLength: 4 }), (ids) => {
-      const list = written((out) => writeLeases(out, ids))
+      const list = bytesWrittenBy((out) => writeLeases(out, ids))
       expect(decode('LeaseLeasesResponse', list)).toMatchObject({ leases: ids.map((id) => ({ ID: String(id) })) })
     }),
   )
@@ -61,7 +48,7 @@ test('LeaseLeases keeps the order of its IDs', () => {
 test('LeaseKeepAlive matches the reference', () => {
   fc.assert(
     fc.property(anyId, fc.maxSafeNat(), (id, ttl) => {
-      const response = written((out) => writeKeepAlive(out, id, ttl))
+      const response = bytesWrittenBy((out) => writeKeepAlive(out, id, ttl))
       expect(decode('LeaseKeepAliveResponse', response)).toMatchObject({ ID: String(id), TTL: String(ttl) })
     }),
   )

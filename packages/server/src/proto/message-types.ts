@@ -1,4 +1,5 @@
-import type { messages, methods, renamedFields, unlistedMessages } from './schema.ts'
+import type { messages, methods, renamedFields } from './schema.ts'
+import type { unlistedMessages } from './unlisted-messages.ts'
 
 // The TypeScript types of the protobuf messages, derived from the tables in schema.ts. There, a field is
 // `name: [number, type, oneof?]`. For example, `{ TTL: [1, 'int64'], keys: [2, 'bytes[]'] }` is decoded as

@@ -1,45 +1,17 @@
 import type { RandomState } from 'synod/internal/core'
 import { between, chance, pick } from 'synod/internal/simulator'
-import type { Fault, FaultType } from './faults.ts'
+import type { Fault, FaultType } from './fault-types.ts'
 import { machineOf } from './os/machine.ts'
-import type { Machine, Site as World } from './os/machine.ts'
+import type { Machine, Site } from './os/machine.ts'
 import { scenarioHost } from './os/speeds.ts'
 import { faultNumber } from './random-faults.ts'
-import type { Call, CallMoment } from './timeline/timeline.ts'
+import { allShots, needsWrite, type Shot } from './shots.ts'
+import type { Call } from './timeline/timeline.ts'
 
 // A fault at a random time rarely falls between a request and its response, which is where programs have their bugs. So
 // some of a seed's faults are "aimed": they wait for a call, and begin at a chosen moment of it. A call has three such
-// moments: it `began`, its write was `applied` by a member, and it `ended` with a result for the caller.
-
-/** A way to hit a call: which fault begins, at which moment of the call, and on which machine. */
-interface Shot {
-  readonly type: FaultType
-  readonly moment: CallMoment
-  readonly target: 'caller' | 'leader'
-}
-
-function shotsAt(target: Shot['target'], moment: CallMoment, types: readonly FaultType[]): Shot[] {
-  return types.map((type) => ({ type, moment, target }))
-}
-
-/** A shot that appears more than once is drawn more often. */
-const allShots = [
-  ...shotsAt('caller', 'began', ['lost-response', 'lost-response', 'lost-response', 'lost-response', 'lost-response']),
-  ...shotsAt('caller', 'began', ['crash', 'shutdown', 'pause', 'partition', 'drop-incoming']),
-  ...shotsAt('leader', 'began', ['power-failure']),
-  ...shotsAt('caller', 'applied', ['crash', 'half-open']),
-  ...shotsAt('leader', 'applied', ['crash']),
-  ...shotsAt('caller', 'ended', ['crash', 'crash', 'power-failure', 'pause', 'pause', 'pause', 'partition']),
-  ...shotsAt('caller', 'ended', ['clock-jump', 'compaction']),
-]
-
-/**
- * Whether the shot can hit only a write, and not a read. Only a write is `applied`, and a lost response is meant to
- * leave the caller unsure whether its write took effect.
- */
-function needsWrite({ type, moment }: Shot): boolean {
-  return type === 'lost-response' || moment === 'applied'
-}
+// moments: it `began`, its write was `applied` by a member, and it `ended` with a result for the caller. A `Shot`
+// combines a type of fault with a moment, and with a target: the caller or the leader.
 
 /**
  * Upper limits for a fault's duration, in milliseconds. Each fault draws one of them. The last one outlasts a call's
@@ -91,7 +63,7 @@ export interface FaultSink {
  */
 export class AimedFaults {
   /** The simulation's event loop, timeline and random generators. */
-  private readonly world: World
+  private readonly site: Site
   private readonly sink: FaultSink
   private readonly allowedShots: readonly Shot[]
   private readonly callSites = new Map<string, CallSite>()
@@ -100,8 +72,8 @@ export class AimedFaults {
   private readonly earlyFaults: AimedFault[] = []
   private faultsDrawn = 0
 
-  constructor(world: World, allowed: readonly FaultType[], sink: FaultSink) {
-    this.world = world
+  constructor(site: Site, allowed: readonly FaultType[], sink: FaultSink) {
+    this.site = site
     this.sink = sink
     this.allowedShots = allShots.filter(({ type }) => allowed.includes(type))
   }
@@ -109,13 +81,14 @@ export class AimedFaults {
   start(): void {
     if (this.allowedShots.length === 0) return
 
-    const seedRandom = this.world.draws.for('aimed faults')
+    const seedRandom = this.site.draws.for('aimed faults')
     this.drawEarlyFaults(seedRandom)
-    this.scheduleLaterFaults(pick(seedRandom, [2000, 5000, 15_000]))
+    const longestGapMs = pick(seedRandom, [2000, 5000, 15_000])
+    this.scheduleLaterFaults(longestGapMs)
 
     // The timeline announces each moment of each call. Calls that the test's scenario makes itself are spared, because
     // its host cannot have faults.
-    this.world.timeline.listeners.add((call, moment) => {
+    this.site.timeline.listeners.add((call, moment) => {
       if (moment === 'began' && call.source !== scenarioHost) this.assignFaultTo(call)
 
       const fault = this.faultByCall.get(call)
@@ -135,9 +108,10 @@ export class AimedFaults {
 
   private drawFault(choices: readonly Shot[]): AimedFault {
     const number = faultNumber('aimed', this.faultsDrawn++)
-    const random = this.world.draws.for(`fault ${number}`)
+    const random = this.site.draws.for(`fault ${number}`)
     const shot = pick(random, choices)
-    const duration = between(random, 20, pick(random, durationLimits))
+    const durationLimit = pick(random, durationLimits)
+    const duration = between(random, 20, durationLimit)
     return { ...shot, number, random, duration }
   }
 
@@ -147,7 +121,7 @@ export class AimedFaults {
    */
   private scheduleLaterFaults(longestGapMs: number): void {
     const fault = this.drawFault(this.allowedShots)
-    this.world.loop.schedule.after(between(fault.random, 0, longestGapMs), () => {
+    this.site.loop.schedule.after(between(fault.random, 0, longestGapMs), () => {
       const candidates = [...this.callSites.values()].filter(({ isWrite }) => isWrite || !needsWrite(fault))
       if (candidates.length > 0) pick(fault.random, candidates).faultForNextCall = fault
       this.scheduleLaterFaults(longestGapMs * 1.25)
@@ -173,9 +147,11 @@ export class AimedFaults {
 
   /** Gives each early fault in turn a chance to hit a call. Removes and returns the first that does, if any. */
   private takeEarlyFault(isWrite: boolean): AimedFault | undefined {
-    const index = this.earlyFaults.findIndex((fault) =>
-      needsWrite(fault) ? isWrite && chance(fault.random, 0.6) : chance(fault.random, 0.3),
-    )
+    const hitsCall = (fault: AimedFault): boolean => {
+      if (!needsWrite(fault)) return chance(fault.random, 0.3)
+      return isWrite && chance(fault.random, 0.6)
+    }
+    const index = this.earlyFaults.findIndex(hitsCall)
     return index < 0 ? undefined : this.earlyFaults.splice(index, 1)[0]
   }
 
@@ -189,7 +165,7 @@ export class AimedFaults {
         sink.begin(number, { type, target: machine, peer: undefined, call }, duration)
     }
 
-    const { schedule } = this.world.loop
+    const { schedule } = this.site.loop
     const isDelayed = drawIsDelayed(fault)
     schedule.after(isDelayed ? between(random, 0, 1) : 0, begin)
 

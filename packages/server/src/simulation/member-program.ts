@@ -1,11 +1,8 @@
 import { devNull } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { engineNames, faultModels } from 'synod/internal/assembly/names'
-import type { EngineName } from 'synod/internal/assembly/names'
 import type { Logger } from 'synod/internal/core'
 import type { StoreObserver } from 'synod/internal/store'
 import { CommandError } from '../base/exit.ts'
-import { resolveConfig } from '../config/resolve-config.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import { MemberHalted } from '../member/start-errors.ts'
@@ -18,9 +15,6 @@ import { machineOf } from './os/machine.ts'
 import type { Program } from './os/machine.ts'
 import type { Process } from './os/process.ts'
 
-/** The engines that can be simulated. Byzantine fault tolerance needs TLS, which the simulation does not have. */
-export const simulatedEngines: readonly EngineName[] = engineNames.filter((name) => !faultModels[name].isByzantine)
-
 // Two texts in the run's timeline, the log that is printed if a seed fails. Other code searches the timeline for them.
 
 /** Begins the line of a member that has won an election. */
@@ -30,62 +24,6 @@ export const installed = 'installed a snapshot'
 
 /** How long a stopping member lets its calls finish, as in `synod start`. */
 const graceMs = 5000
-
-export function clientUrlOf(name: string): string {
-  return `http://${name}:2379`
-}
-
-export function memberNames(count: number): string[] {
-  return Array.from({ length: count }, (_, i) => `m${i + 1}`)
-}
-
-/**
- * Overrides the ordinary values in `memberConfig`. Small files and frequent snapshots let a short run reach more of the
- * code. Fewer heartbeats make it faster.
- */
-const testTuning: Partial<ServerConfig> = {
-  heartbeatInterval: 200,
-  quotaBytes: 256 * 1024 * 1024,
-  snapshotEntries: 500,
-  journalSegmentBytes: 64 * 1024,
-}
-
-/** The configurations of a cluster of `count` members. `tuning` overrides the values in `memberConfig`. */
-export function memberConfigs(
-  count: number,
-  engine: EngineName,
-  tuning: Partial<ServerConfig> = testTuning,
-): ServerConfig[] {
-  const names = memberNames(count)
-  return names.map((name) => Object.assign(memberConfig(name, names, engine), tuning))
-}
-
-function memberConfig(name: string, names: readonly string[], engine: EngineName): ServerConfig {
-  return resolveConfig({
-    name,
-    // The directory is on the simulated disk. No real one can be below /dev/null, so real files are never touched.
-    dataDir: `${devNull}/${name}`,
-    listenClientUrls: 'http://0.0.0.0:2379',
-    advertiseClientUrls: clientUrlOf(name),
-    listenPeerUrls: 'http://0.0.0.0:2380',
-    initialAdvertisePeerUrls: `http://${name}:2380`,
-    initialCluster: names.map((peer) => `${peer}=http://${peer}:2380`).join(),
-    initialClusterToken: 'simulation',
-    initialClusterState: 'new',
-    insecurePeers: true,
-    engine,
-    heartbeatInterval: 100,
-    electionTimeout: 1000,
-    console: 'off',
-    quotaBackendBytes: 2 ** 31,
-    snapshotCount: 100_000,
-    maxRequestBytes: 1536 * 1024,
-    // The lowest cost, so that hashing a password is fast.
-    bcryptCost: 4,
-    logLevel: 'info',
-    logFormat: 'text',
-  })
-}
 
 /**
  * The program of a member's simulated machine. It runs the real server, as `synod start` does.

@@ -2,7 +2,7 @@ import type { RandomState } from 'synod/internal/core'
 import { between, chance, pick } from 'synod/internal/simulator'
 import type { Draws } from 'synod/internal/simulator'
 import { faultKinds } from './faults.ts'
-import type { Fault, FaultType, Sequence } from './faults.ts'
+import type { Fault, FaultType, Sequence } from './fault-types.ts'
 import type { Machine } from './os/machine.ts'
 
 /** A random fault whose target is chosen only when it begins, because a scenario may start processes at any time. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Bottleneck } from 'synod/internal/simulator'
 import type { ServerConfig } from '../config/server-config.ts'
-import type { FaultType } from './faults.ts'
+import type { FaultType } from './fault-types.ts'
 import { scenarioHost } from './os/speeds.ts'
 import type { SpeedOptions } from './os/speeds.ts'
 import { SimulatedWorld } from './simulated-world.ts'

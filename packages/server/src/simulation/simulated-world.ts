@@ -9,8 +9,9 @@ import { bottleneckText, Draws, VirtualBottlenecks } from 'synod/internal/simula
 import type { Bottleneck } from 'synod/internal/simulator'
 import { FaultInjector } from './fault-injector.ts'
 import { checkFaultType, faultKinds, faultText } from './faults.ts'
-import type { FaultType } from './faults.ts'
-import { clientUrlOf, elected, MemberProgram } from './member-program.ts'
+import type { FaultType } from './fault-types.ts'
+import { clientUrlOf } from './member-configs.ts'
+import { elected, MemberProgram } from './member-program.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { terminate } from './node/lifecycle.ts'
 import { raiseException } from './node/uncaught-errors.ts'
@@ -35,6 +36,21 @@ const injectRules: Rules<InjectOptions> = {
   duration: aNonNegativeNumber,
   peer: aString,
   offset: { expected: 'an integer', accepts: Number.isSafeInteger },
+}
+
+/** Throws a `TypeError` for arguments of `world.inject` that are invalid whatever the state of the world. */
+function checkInjectArguments(type: FaultType, target: string, options: InjectOptions, memberCount: number): void {
+  if (typeof target !== 'string')
+    throw new TypeError('world.inject needs the name of a member or process, such as "m1" or `await world.leader()`')
+
+  checkOptions('world.inject', options, injectRules)
+  checkFaultType(type, memberCount)
+
+  if (options.peer !== undefined && faultKinds[type].affects !== 'links')
+    throw new TypeError(`peer applies only to network faults, not to ${type}`)
+  if (options.offset !== undefined && type !== 'clock-jump')
+    throw new TypeError(`offset applies only to clock-jump, not to ${type}`)
+  if (target === scenarioHost) throw new TypeError('the scenario cannot have faults: use world.process')
 }
 
 /**
@@ -115,7 +131,8 @@ export class SimulatedWorld implements World {
   }
 
   process<Result>(name: string, main: () => Promise<Result>): Promise<Result> {
-    if (typeof name !== 'string' || !/^[a-z\d][a-z\d.-]*$/.test(name) || typeof main !== 'function')
+    const isHostName = typeof name === 'string' && /^[a-z\d][a-z\d.-]*$/.test(name)
+    if (!isHostName || typeof main !== 'function')
       throw new TypeError('process(name, main) needs a host name in lowercase, such as "worker-1", and a function')
     if (this.site.machines.has(name)) throw new TypeError(`a member or process is already named ${name}`)
 
@@ -139,19 +156,9 @@ export class SimulatedWorld implements World {
   }
 
   inject(type: FaultType, target: string, options: InjectOptions = {}): () => void {
-    if (typeof target !== 'string')
-      throw new TypeError('world.inject needs the name of a member or process, such as "m1" or `await world.leader()`')
+    checkInjectArguments(type, target, options, this.members.length)
 
-    checkOptions('world.inject', options, injectRules)
     const { duration = Infinity, peer, offset } = options
-    checkFaultType(type, this.members.length)
-
-    if (peer !== undefined && faultKinds[type].affects !== 'links')
-      throw new TypeError(`peer applies only to network faults, not to ${type}`)
-    if (offset !== undefined && type !== 'clock-jump')
-      throw new TypeError(`offset applies only to clock-jump, not to ${type}`)
-    if (target === scenarioHost) throw new TypeError('the scenario cannot have faults: use world.process')
-
     const fault = {
       type,
       offset,
@@ -162,7 +169,8 @@ export class SimulatedWorld implements World {
     if (obstacle !== undefined) throw new TypeError(`cannot inject ${type} at ${target}: ${obstacle}`)
 
     const random = this.site.draws.for(`scripted fault at ${this.site.loop.now}`)
-    return this.faults.begin(fault, duration, 'fault', random)
+    const timelineLabel = 'fault'
+    return this.faults.begin(fault, duration, timelineLabel, random)
   }
 
   /**

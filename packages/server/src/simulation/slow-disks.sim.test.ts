@@ -5,13 +5,17 @@ import { simulateCluster } from './simulate-cluster.ts'
 // Goal: the whole server works with its default settings if every sync takes three seconds. The simulated disk runs one
 // sync at a time, so those of the other files delay the journal's.
 
+const syncMs = 3000
+
 test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s starts and serves', async (engine) => {
-  const options = { engine, syncTime: 3000, faults: [], seed: 1, determinism: 'off', timeLimit: 300_000 } as const
+  const options = { engine, syncTime: syncMs, faults: [], seed: 1, determinism: 'off', timeLimit: 300_000 } as const
 
   await simulateCluster(options, async (world) => {
     const client = world.connect({ timeout: 10_000 })
     const leader = await world.leader()
-    const lease = await client.lease(15)
+    // The client keeps renewing this lease, and aborts its signal if the slow syncs let it expire.
+    const ttlSeconds = 15
+    const lease = await client.lease(ttlSeconds)
 
     // One put per second, without waiting for the earlier ones.
     const puts: Promise<number>[] = []
@@ -23,7 +27,7 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
     const durations = await Promise.all(puts)
     const median = durations.toSorted((a, b) => a - b)[durations.length / 2]
 
-    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(2 * 3000 + 500)
+    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(2 * syncMs + 500)
     expect(lease.signal.aborted).toBe(false)
     expect(await world.leader()).toBe(leader)
   })

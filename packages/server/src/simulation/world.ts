@@ -1,5 +1,5 @@
 import type { Client, ConnectOptions } from '@synod/client'
-import type { FaultType } from './faults.ts'
+import type { FaultType } from './fault-types.ts'
 
 /** Options for `World.inject`. */
 export interface InjectOptions {

@@ -2,8 +2,7 @@ import { present } from 'synod/internal/core'
 import type { Bottleneck } from 'synod/internal/simulator'
 import { describe, expect, test } from 'vitest'
 import { run, runHere } from '../../../test/fixtures/processes.ts'
-import { intercept } from '../node/interception.ts'
-import { runSeed } from '../run.ts'
+import { simulateSeed } from '../../../test/fixtures/simulation/campaign-runs.ts'
 import { guarantees, type Guarantee } from './guarantees.ts'
 import { planOf } from './plan.ts'
 import type { Outage } from './plan.ts'
@@ -11,8 +10,7 @@ import { campaignSetup } from './scenario.ts'
 
 // `synod simulate server` runs clients against a simulated cluster, and checks its guarantees. A plan says what one
 // seed does, and these tests choose their plans. A broken guarantee becomes the run's `failure`. The tests also look at
-// the run's counts, which show that the relevant checks were made. `intercept` makes Node.js follow the simulation
-// until the function that it returns is called.
+// the run's counts, which show that the relevant checks were made.
 
 /** Runs the clients through one lasting fault at the leader or at a follower, without random faults. */
 async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUsers = false } = {}): Promise<void> {
@@ -24,8 +22,8 @@ async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUs
     counts,
   )
 
-  const restore = intercept()
-  const { failure } = await runSeed(setup, 1).finally(restore)
+  const seed = 1
+  const { failure } = await simulateSeed(setup, seed)
 
   expect(failure).toBeUndefined()
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
@@ -56,8 +54,7 @@ test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
   const { seed, plan } = present(slowest, 'some seed draws the slowest links')
 
   const counts = new Map<string, number>()
-  const restore = intercept()
-  const { failure } = await runSeed(campaignSetup(plan, counts), seed).finally(restore)
+  const { failure } = await simulateSeed(campaignSetup(plan, counts), seed)
 
   expect(failure).toBeUndefined()
   expect(counts.get('bursts that crossed each link once')).toBe(1)
@@ -71,25 +68,24 @@ test('a value may cross a link twice if a member with a higher priority takes ov
   // The burst is part of the preparation, so the scenario after it is left out.
   const setup = { ...campaignSetup(planOf(seed), counts), scenario: async () => undefined }
 
-  const restore = intercept()
-  const { failure } = await runSeed(setup, seed).finally(restore)
+  const { failure } = await simulateSeed(setup, seed)
 
   expect(failure).toBeUndefined()
   expect(counts.get('bursts during a handover')).toBe(1)
 })
 
 test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
-  // A guarantee is in force if its precondition holds, so that a bug would break it.
-  // The two known seeds are enough as long as the members behave as they do: one has an overload and a restore of the
-  // volumes, and the other a rejected write. Otherwise the test goes on to seeds with users and large values.
+  // A guarantee is "in force" once a run reaches a situation in which a bug would break it. Each run adds to `inForce`.
+  // Two seeds are currently enough: one has an overload and a restore of the volumes, the other a rejected write. If a
+  // change to the server alters their runs, the test goes on to seeds with users and large values.
   const knownSeeds = [23, 45]
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
   const fallbackSeeds = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
   const inForce = new Set<Guarantee>()
 
   for (const seed of [...knownSeeds, ...fallbackSeeds.slice(0, 8)]) {
-    const restore = intercept()
-    await runSeed(campaignSetup(planOf(seed), new Map(), inForce), seed).finally(restore)
+    const unusedCounts = new Map<string, number>()
+    await simulateSeed(campaignSetup(planOf(seed), unusedCounts, inForce), seed)
     if (inForce.size === guarantees.length) break
   }
 

@@ -26,7 +26,9 @@ export async function holdLease(trial: Trial, name: string): Promise<void> {
 
     // The client aborts the lease's signal to tell its holder that the lease is lost.
     let lostAt: number | undefined
-    lease.signal.addEventListener('abort', () => (lostAt = trial.now))
+    lease.signal.addEventListener('abort', () => {
+      lostAt = trial.now
+    })
 
     await keepKey(trial, name, client, lease)
     checkLeaseLasted(trial, name, lease, lostAt)
@@ -58,7 +60,8 @@ async function keepKey(trial: Trial, name: string, client: Client, { id, signal 
  * it has lasted. The check looks back over two TTLs, in which a fault could have prevented the renewals.
  */
 function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt: number | undefined): void {
-  const since = (lostAt ?? trial.now) - 2 * 1000 * leaseSeconds
+  const ttlMs = 1000 * leaseSeconds
+  const since = (lostAt ?? trial.now) - 2 * ttlMs
   const memberFaults = trial.world.faults.records.filter(
     ({ start, target }) => start >= since && trial.world.members.includes(target.name),
   )

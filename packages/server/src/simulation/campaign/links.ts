@@ -34,7 +34,11 @@ export async function writeLargeValues(trial: Trial, valueBytes: number): Promis
  * `priorities` has each member's leader priority, in the order of `world.members`. A leader hands its role over to a
  * member with a higher priority.
  */
-export async function checkCopies(trial: Trial, valueBytes: number, priorities: readonly number[] = []): Promise<void> {
+export async function checkValuesCrossLinksOnce(
+  trial: Trial,
+  valueBytes: number,
+  priorities: readonly number[] = [],
+): Promise<void> {
   const { members, site } = trial.world
   const priorityOf = (member: string): number => priorities[members.indexOf(member)] ?? 0
   const firstLeader = await trial.world.leader()
@@ -54,7 +58,8 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
     // After a handover, one link may rightly have carried the values twice. The new leader may have forwarded them to
     // the old one while it was still a follower, and then have replicated them to it as the leader.
     const mayCarryTwice = hadHandover && from === lastLeader && to === firstLeader
-    if (copies > copiesMax + (mayCarryTwice ? 1 : 0))
+    const copiesAllowed = mayCarryTwice ? copiesMax + 1 : copiesMax
+    if (copies > copiesAllowed)
       throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
   }
 
@@ -66,7 +71,8 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const { world } = trial
   const leader = await world.leader()
   const followers = world.members.filter((name) => name !== leader)
-  const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
+  const follower = pick(world.site.draws.for('catch-up'), followers)
+  const restart = world.inject('crash', follower)
 
   // A leader has only a limited number of appends in flight to a follower, which matters if round trips are long. So in
   // that case, let the follower miss 300 writes, which is more than that limit.

@@ -2,8 +2,8 @@ import type { EngineName } from 'synod/internal/assembly/names'
 import type { RandomState } from 'synod/internal/core'
 import { chance, drawBottlenecks, Draws, pick } from 'synod/internal/simulator'
 import type { Bottleneck } from 'synod/internal/simulator'
-import type { FaultType } from '../faults.ts'
-import { memberNames, simulatedEngines } from '../member-program.ts'
+import type { FaultType } from '../fault-types.ts'
+import { memberNames, simulatedEngines } from '../member-configs.ts'
 import type { Overload } from './overload.ts'
 
 /** A fault at one member that lasts until the end of the run. */

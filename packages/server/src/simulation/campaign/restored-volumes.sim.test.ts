@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest'
-import { memberConfigs } from '../member-program.ts'
-import { intercept } from '../node/interception.ts'
-import { runSeed } from '../run.ts'
-import type { SimulatedWorld } from '../simulated-world.ts'
+import { simulateCheck } from '../../../test/fixtures/simulation/campaign-runs.ts'
 import { checkRestoredVolumes } from './restored-volumes.ts'
-import { Trial } from './trial.ts'
 
 // Goal: a cluster continues from restored volumes, and its clients notice.
 // Method: run `checkRestoredVolumes`, a check of `synod simulate server`, in a simulated cluster of three. It puts
@@ -14,15 +10,7 @@ import { Trial } from './trial.ts'
 test.each(['raft', 'multi-paxos'] as const)(
   'no revision is reused, and watches and leases end, with %s',
   async (engine) => {
-    const counts = new Map<string, number>()
-    const hasUsers = false
-    const scenario = async (world: SimulatedWorld): Promise<void> =>
-      checkRestoredVolumes(new Trial(world, hasUsers, counts))
-    const setup = { configs: memberConfigs(3, engine), faults: [], timeLimit: 200_000, scenario }
-
-    const seed = 1
-    const restoreNode = intercept()
-    const { failure } = await runSeed(setup, seed).finally(restoreNode)
+    const { failure, counts } = await simulateCheck({ engine, timeLimit: 200_000 }, checkRestoredVolumes)
 
     expect(failure).toBeUndefined()
     // The count shows that the check got as far as its verdict.

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pick } from 'synod/internal/simulator'
 import { defaultFaultTypes, faultKinds } from '../faults.ts'
-import { memberConfigs } from '../member-program.ts'
+import { memberConfigs } from '../member-configs.ts'
 import type { Setup } from '../run.ts'
 import type { SimulatedWorld } from '../simulated-world.ts'
 import type { Guarantee } from './guarantees.ts'
 import { checkAcknowledgedChange } from './acknowledged-change.ts'
 import { settleMs } from './health.ts'
 import { holdLease, Locks } from './leases.ts'
-import { checkCatchUp, checkCopies, checkEveryMember, writeLargeValues } from './links.ts'
+import { checkCatchUp, checkValuesCrossLinksOnce, checkEveryMember, writeLargeValues } from './links.ts'
 import { checkOverload } from './overload.ts'
 import { enableAuthentication, logInRepeatedly, Permissions } from './permissions.ts'
 import type { Outage, Plan } from './plan.ts'
@@ -16,11 +16,13 @@ import { Registers, writeBulk, writeBurst } from './registers.ts'
 import { checkRenewals } from './renewals.ts'
 import { checkRestoredVolumes } from './restored-volumes.ts'
 import { isFailure, Trial, violation } from './trial.ts'
-import { ChangeWatcher, checkManyStreams, watchAt } from './watches.ts'
+import { checkManyStreams, watchAt } from './member-watches.ts'
+import { ChangeWatcher } from './watches.ts'
 
 // The scenario of `synod simulate server`, which is also called the campaign. Clients work through random faults, and
 // then through a lasting outage of one member. A series of single checks follows, and at the end everything is closed.
 
+/** How long one member's outage lasts, after the random faults. */
 const outageMs = 35_000
 /** How long connections may take to close. */
 const closeMs = 3000
@@ -28,6 +30,7 @@ const closeMs = 3000
 const stopMs = 10_000
 /** In the check of a graceful stop, the first member gets its signal this long into a pause of the others. */
 const signalAfterMs = 100
+/** How long those other members are paused. */
 const pauseMs = 300
 
 /**
@@ -52,7 +55,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
 async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan): Promise<void> {
   if (trial.hasUsers) await enableAuthentication(trial)
   await checkEveryMember(trial)
-  if (largeValueBytes !== undefined) await checkCopies(trial, largeValueBytes, leaderPriorities)
+  if (largeValueBytes !== undefined) await checkValuesCrossLinksOnce(trial, largeValueBytes, leaderPriorities)
 }
 
 async function play(trial: Trial, plan: Plan): Promise<void> {
@@ -78,7 +81,9 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await beginOutage(world, outage)
   // Behind a firewall, a follower gets new entries but cannot acknowledge them. A burst of writes then drives the
   // leader to its limit on unacknowledged appends.
-  await Promise.all([sleep(outageMs), outage.type === 'firewall' ? writeBurst(trial, 300) : undefined])
+  const outageOver = sleep(outageMs)
+  const burst = outage.type === 'firewall' ? writeBurst(trial, 300) : undefined
+  await Promise.all([outageOver, burst])
   await world.heal()
   await checkEveryMember(trial)
 

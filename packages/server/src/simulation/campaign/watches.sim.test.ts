@@ -1,9 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { memberConfigs } from '../member-program.ts'
-import { intercept } from '../node/interception.ts'
-import { runSeed, type Setup } from '../run.ts'
-import { Trial } from './trial.ts'
+import { simulateCheck } from '../../../test/fixtures/simulation/campaign-runs.ts'
+import type { Trial } from './trial.ts'
 import { ChangeWatcher } from './watches.ts'
 
 // `synod simulate server` records in a `Trial` which writes under `kv/` were acknowledged and which were rejected. At
@@ -16,31 +14,32 @@ import { ChangeWatcher } from './watches.ts'
  */
 async function checkAfterCompaction(record: (trial: Trial) => void): Promise<string | undefined> {
   let violation: string | undefined
-  const scenario: Setup['scenario'] = async (world) => {
-    const hasUsers = false
-    const trial = new Trial(world, hasUsers, new Map())
+  const { failure } = await simulateCheck({ members: 1, timeLimit: 60_000 }, async (trial) => {
+    const { world } = trial
     await using client = trial.connect()
     await client.put('kv/a', 'first')
     await client.put('other', '')
     await client.put('kv/a', 'last')
 
+    // This fault compacts the store when it ends. The failing watch confirms that the writes are gone from the history.
     world.inject('compaction', await world.leader(), { duration: 100 })
     await sleep(1000)
     await expect(client.watch('kv/a', { from: 3 }).next()).rejects.toThrow('compacted')
 
     record(trial)
-    await new ChangeWatcher(trial).check().catch((error: unknown) => (violation = String(error)))
-  }
-  const setup = { configs: memberConfigs(1, 'raft'), faults: [], bottlenecks: [], timeLimit: 60_000, scenario }
-
-  const restore = intercept()
-  const { failure } = await runSeed(setup, 1).finally(restore)
+    try {
+      await new ChangeWatcher(trial).check()
+    } catch (error) {
+      violation = String(error)
+    }
+  })
 
   expect(failure).toBeUndefined()
   return violation
 }
 
 test('a compacted write does not count as lost', async () => {
+  // Claim the first write, which really happened. `at` is the time of its response, which this check ignores.
   const violation = await checkAfterCompaction(({ writes }) => writes.push({ revision: 2, at: 0 }))
 
   expect(violation).toBeUndefined()

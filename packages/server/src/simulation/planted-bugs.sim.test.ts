@@ -1,0 +1,75 @@
+import { describe, expect, test } from 'vitest'
+import { cache, consumer, cron, producer } from '../../test/fixtures/planted-bugs.ts'
+import { simulateCluster } from './simulate-cluster.ts'
+
+// Random faults find the bugs that were planted in small programs. `producer`, `consumer`, `cron` and `cache` return
+// such a program as a scenario. Their string argument names the bug to plant, and without it they are correct.
+
+describe('planted bugs', () => {
+  test.each([1, 21, 41])(
+    'a blind retry of a single write is found, shrunk and replayed, from seed %i',
+    async (first) => {
+      const jobCount = 1
+      const scenario = producer(jobCount, 'blind retry')
+
+      const report = await simulateCluster({ members: 1, seed: first, seeds: 20 }, scenario).then(
+        () => 'passed',
+        String,
+      )
+
+      expect(report).toMatch(/put\("queue\/1", "job-1"\) → Unknown.*it WAS APPLIED at revision 2/)
+
+      const [, seed, fault] = /seed: (\d+), onlyFaults: \[(\d+)\]/.exec(report) ?? []
+      const replay = simulateCluster({ members: 1, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
+      // The timeline is the report's second paragraph.
+      const timeline = report.split('\n\n')[1]
+      await expect(replay).rejects.toThrow(timeline)
+    },
+  )
+
+  // `report` matches the failure's message, followed by the lines of the timeline that explain it.
+  test.each([
+    {
+      bug: 'an acknowledgement in two calls',
+      scenario: consumer('two calls'),
+      report: /a job was lost[^]*consumer +restarted/,
+    },
+    {
+      bug: 'a cursor from an earlier term',
+      scenario: cron('old cursor'),
+      report: /ran twice[^]*expired[^]*taking over from/,
+    },
+    {
+      bug: 'a watch from now after an outage',
+      scenario: cache('watch from now'),
+      report: /stale[^]*watch.*→ Rejected/,
+    },
+    {
+      bug: 'a gap between list and watch',
+      scenario: cache('gap after list'),
+      report: /stale[^]*watch\(\{ prefix: "item\/" \}\) begins/,
+    },
+  ])('the default seeds find $bug', async ({ scenario, report }) => {
+    const simulation = simulateCluster({ members: 1, determinism: 'off' }, scenario)
+
+    await expect(simulation).rejects.toThrow(report)
+  })
+
+  test('the default seeds find a merge after Compacted, if compactions are enabled', async () => {
+    const scenario = cache('merge after Compacted')
+    const simulation = simulateCluster({ members: 1, faults: ['compaction'], determinism: 'off' }, scenario)
+
+    await expect(simulation).rejects.toThrow(/stale[^]*→ Compacted/)
+  })
+
+  test('the correct programs pass', async () => {
+    const extraFaults = ['clock-jump', 'compaction', 'replace-member'] as const
+    const jobCount = 20
+    for (const scenario of [producer(jobCount), consumer(), cron()])
+      await simulateCluster({ seeds: 1, extraFaults }, scenario)
+
+    // A restore loses acknowledged writes. A cache can survive that, because it only has to equal the store in the end.
+    const options = { seeds: 2, extraFaults: [...extraFaults, 'restore'], determinism: 'fail' } as const
+    await expect(simulateCluster(options, cache())).resolves.toMatchObject({ seeds: 2 })
+  })
+})
