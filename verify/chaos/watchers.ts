@@ -1,6 +1,8 @@
 import { connect, type ClientStream, type GrpcChannel } from 'synod/internal/grpc'
-import { readWatchResponse, writeWatchCreate } from '../../packages/synod/src/wire/watch-messages.ts'
-import { ProtoReader, ProtoWriter } from '../../packages/synod/src/wire/protobuf.ts'
+import { writeWatchCreate } from '../../packages/synod/src/wire/watch-requests.ts'
+import { readWatchResponse } from '../../packages/synod/src/wire/watch-responses.ts'
+import { ProtoReader } from '../../packages/synod/src/wire/proto-reader.ts'
+import { ProtoWriter } from '../../packages/synod/src/wire/proto-writer.ts'
 import type { Revision, Violation } from './history.ts'
 import { prefix } from './requests.ts'
 

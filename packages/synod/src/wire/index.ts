@@ -4,10 +4,13 @@
  *
  * @module
  */
+export * from './key-values.ts'
 export * from './kv-requests.ts'
 export * from './kv-responses.ts'
 export * from './lease-messages.ts'
-export * from './protobuf.ts'
+export * from './proto-reader.ts'
+export * from './proto-writer.ts'
+export { listLengthMax, noBytes, TooDeep, TooLong, TooMany, WireError } from './protobuf.ts'
 export {
   compareResults,
   compareTargets,
@@ -28,4 +31,8 @@ export type {
   RequestOp,
   TxnRequest,
 } from './requests.ts'
-export * from './watch-messages.ts'
+export * from './response-header.ts'
+export * from './txn-requests.ts'
+export * from './txn-responses.ts'
+export * from './watch-requests.ts'
+export * from './watch-responses.ts'

@@ -1,6 +1,7 @@
-import { emptyHeader, readHeader } from './kv-responses.ts'
-import type { ResponseHeader } from './kv-responses.ts'
-import type { ProtoReader, ProtoWriter } from './protobuf.ts'
+import { emptyHeader, readHeader } from './response-header.ts'
+import type { ResponseHeader } from './response-header.ts'
+import type { ProtoReader } from './proto-reader.ts'
+import type { ProtoWriter } from './proto-writer.ts'
 
 // The protobuf codecs for etcd's Lease service. A lease expires after its time to live (TTL), unless it is kept alive.
 // The numbers in the calls are the field numbers in etcd's rpc.proto.

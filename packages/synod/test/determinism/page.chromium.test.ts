@@ -12,17 +12,20 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 // Goal: the portable modules load in a browser, and give the same results as on Node.js. Method: bundle them, run them
 // in Chromium, and compare with the same modules in this process.
 
-const seeds = 8
+const seedCount = 8
 
 /** The public modules that need Node.js. */
 const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])
 
-const folder = join(import.meta.dirname, '../..')
-const api = join(folder, 'src/api')
-const entries = globSync('*.ts', { cwd: api })
+const packageFolder = join(import.meta.dirname, '../..')
+const apiFolder = join(packageFolder, 'src/api')
+const portableEntries = globSync('*.ts', { cwd: apiFolder })
   .map((file) => basename(file, '.ts'))
   .filter((entry) => !nodeOnlyEntries.has(entry))
-const nameOf = (entry: string): string => join('synod', entry)
+/** The source file of each portable module, by its public name. */
+const portableModules = Object.fromEntries(
+  portableEntries.map((entry) => [`synod/${entry}`, join(apiFolder, `${entry}.ts`)]),
+)
 
 const origin = 'http://synod.test'
 let browser: Browser
@@ -30,7 +33,7 @@ let page: Page
 
 beforeAll(async () => {
   const files = await bundle({
-    ...Object.fromEntries(entries.map((entry) => [nameOf(entry), join(api, `${entry}.ts`)])),
+    ...portableModules,
     runs: join(import.meta.dirname, 'runs.ts'),
     worker: join(import.meta.dirname, 'explorer-worker.ts'),
   })
@@ -64,7 +67,7 @@ async function bundle(input: Readonly<Record<string, string>>): Promise<Readonly
   const { output } = (await build({
     configFile: false,
     logLevel: 'warn',
-    root: folder,
+    root: packageFolder,
     resolve: { conditions: ['@synod/source', 'browser'] },
     plugins: [forbidBuiltins],
     build: {
@@ -80,19 +83,25 @@ async function bundle(input: Readonly<Record<string, string>>): Promise<Readonly
     },
   })) as Rolldown.RolldownOutput
 
-  return new Map(output.flatMap((file) => (file.type === 'chunk' ? [[`/${file.fileName}`, file.code]] : [])))
+  const chunks = output.filter((file) => file.type === 'chunk')
+  return new Map(chunks.map(({ fileName, code }) => [`/${fileName}`, code]))
 }
 
-test.each(entries.map(nameOf))('%s loads', async (name) => {
-  expect(await page.evaluate<string[]>(`import('/${name}.js').then(Object.keys)`)).not.toEqual([])
+// The code for the page is passed as a string, because Vitest would rewrite `import()` in a function.
+test.each(Object.keys(portableModules))('%s loads', async (name) => {
+  const exportedNames = await page.evaluate<string[]>(`import('/${name}.js').then(Object.keys)`)
+
+  expect(exportedNames).not.toEqual([])
 })
 
+// `tracedRuns` runs a fixed selection of simulations. For each it returns the events (`steps`), their hash, and the
+// violated invariant, if there is one.
 test('a plan produces the same events in Chromium and Node.js', async () => {
-  const runInPage = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seeds}))`
-  const inBrowser = await page.evaluate<TracedRun[]>(
+  const runInPage = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seedCount}))`
+  const inBrowser = await page.evaluate<Omit<TracedRun, 'steps'>[]>(
     `${runInPage}.then((runs) => runs.map(({ steps, ...rest }) => rest))`,
   )
-  const inNode = tracedRuns(seeds)
+  const inNode = tracedRuns(seedCount)
 
   expect(inBrowser.map(({ name }) => name)).toEqual(inNode.map(({ name }) => name))
   // The events are fetched only for a run whose hash differs, to report the first difference.
@@ -114,5 +123,8 @@ test('the model checker finds the same states in a web worker', async () => {
     worker.onerror = ({ message }) => reject(new Error(message))
   })`
 
-  expect(await page.evaluate<Explored[]>(runInWorker)).toEqual(models.map(explored))
+  const inWorker = await page.evaluate<Explored[]>(runInWorker)
+  const inNode = models.map(explored)
+
+  expect(inWorker).toEqual(inNode)
 })

@@ -43,6 +43,10 @@ const models: readonly Explorable[] = [
   ...catalogue,
 ]
 
+function defaultBoundsOf(model: Explorable): Record<string, number> {
+  return Object.fromEntries(model.parameters.map(({ name, fallback }) => [name, fallback]))
+}
+
 /** Searches a model completely. `counts` says how many distinct parts of states the search has seen, of each kind. */
 function searchModel(
   name: string,
@@ -52,8 +56,7 @@ function searchModel(
   const model = models.find((candidate) => candidate.name === name)
   if (model === undefined) throw new Error(`there is no model ${name}`)
 
-  const defaults = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
-  const space = model.space({ ...Object.fromEntries(defaults), ...chosen })
+  const space = model.space({ ...defaultBoundsOf(model), ...chosen })
 
   const report = searchFunction(space, { stop: 'never' })
   const { 'node states': nodes, messages, histories, situations } = space.statistics()
@@ -71,16 +74,14 @@ describe('sleep sets reach the same states and violations, and add no transition
     expect(reduced.ends).toBe(full.ends)
     expect(reduced.counts).toEqual(full.counts)
     expect(reduced.propertiesWithFinding).toEqual(full.propertiesWithFinding)
-    expect(reduced.complete && full.complete).toBe(true)
+    expect(full.complete).toBe(true)
+    expect(reduced.complete).toBe(true)
     expect(reduced.generated).toBeLessThanOrEqual(full.generated)
   })
 
   test('every model that supports them is covered', () => {
     // A model supports sleep sets if it says which of its events are independent.
-    const withIndependence = models.filter(({ parameters, space }) => {
-      const defaults = parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
-      return space(Object.fromEntries(defaults)).independence !== undefined
-    })
+    const withIndependence = models.filter((model) => model.space(defaultBoundsOf(model)).independence !== undefined)
 
     expect(new Set(bounds.map(([name]) => name))).toEqual(new Set(withIndependence.map(({ name }) => name)))
   })

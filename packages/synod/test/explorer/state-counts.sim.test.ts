@@ -22,27 +22,34 @@ const statesMaxOf: Readonly<Record<string, number>> = {
 }
 
 test('every row of the page belongs to a registered model', () => {
-  // In that section, each row begins with its bounds as flags, which end at two spaces.
+  // In the section on our own models, each row begins with its bounds as flags, which end at two spaces.
   const ownSection = page.slice(page.indexOf('## Our own'), page.indexOf('## With a bug'))
-  const rows = ownModels.flatMap((model) => publishedCounts(page, model))
+  const boundsOnPage = ownSection.match(/^--.+?(?=  )/gm)
+  const boundsOfModels = ownModels.flatMap((model) => publishedCounts(page, model)).map(({ bounds }) => bounds)
 
-  expect(rows.map(({ bounds }) => bounds).toSorted()).toEqual(ownSection.match(/^--.+?(?=  )/gm)?.toSorted())
+  expect(boundsOfModels.toSorted()).toEqual(boundsOnPage?.toSorted())
 })
 
 for (const model of ownModels) {
   const limit = statesMaxOf[model.name] ?? statesMax
-  // With symmetry reduction, each state costs one evaluation per permutation.
+  // With symmetry reduction, each state costs one evaluation per permutation, and three servers have six of those.
+  const limitWithSymmetry = limit / 6
   const smallRows = publishedCounts(page, model).filter(
-    ({ bounds, states }) => states < (bounds.includes('--symmetry') ? limit / 6 : limit),
+    ({ bounds, states }) => states < (bounds.includes('--symmetry') ? limitWithSymmetry : limit),
   )
 
   test.each(smallRows)(`${model.name} $bounds`, ({ chosen, ...published }) => {
     const { states, generated, depth } = search(model.space(chosen))
-    expect([states, generated, depth]).toEqual([published.states, published.transitions, published.levels])
+
+    expect(states).toBe(published.states)
+    expect(generated).toBe(published.transitions)
+    expect(depth).toBe(published.levels)
   })
 }
 
+// A _prepared_ search has the flag `--begin`, and starts from a prepared state instead of the initial one.
 test('each prepared search on the page finds a planted bug within the same bounds', () => {
+  // For each planted bug that the model checker has caught, this file records the model and the bounds.
   const file = join(import.meta.dirname, '../../../../verify/mutants/explorer.json')
   const { caught } = JSON.parse(readFileSync(file, 'utf8')) as {
     caught: Record<string, { model: string; bounds: Chosen }>
@@ -51,13 +58,11 @@ test('each prepared search on the page finds a planted bug within the same bound
     const flags = Object.entries(bounds).map(([name, value]) => `--${name} ${value}`)
     return `${model} ${flags.join(' ')}`
   })
-
-  const withPlantedBug = new Set(commands)
+  const searchesThatCaughtBug = new Set(commands)
 
   const rows = ownModels.flatMap((model) => publishedCounts(page, model).map(({ bounds }) => `${model.name} ${bounds}`))
-  // `--begin` starts a search from a prepared state, and not from the initial one.
   const prepared = rows.filter((row) => row.includes('--begin'))
 
   expect(prepared).not.toEqual([])
-  expect(prepared.filter((row) => !withPlantedBug.has(row))).toEqual([])
+  expect(prepared.filter((row) => !searchesThatCaughtBug.has(row))).toEqual([])
 })

@@ -42,25 +42,36 @@ afterAll(async () => {
 /** nghttp and h2load are part of nghttp2-client, which CI installs. */
 const hasNghttp = canUse('nghttp')
 
-// The flags of nghttp: `-v` prints every frame, `-n` discards the response's body, and `--no-dep` sends no priorities.
-// nghttp uses Huffman codes in headers without being asked.
+/** Calls Echo with nghttp, and returns its description of every frame. nghttp always uses Huffman codes in headers. */
+async function echoWithNghttp(...flags: string[]): Promise<string> {
+  // `-v` prints every frame, `-n` discards the response's body, and `--no-dep` sends no priorities.
+  const { stdout } = await run('nghttp', ['-v', '-n', '--no-dep', ...flags, ...grpcFlags, `${url}/t.T/Echo`])
+  return stdout
+}
+
+test.runIf(hasNghttp)('nghttp receives headers and trailers', async () => {
+  const output = await echoWithNghttp()
+
+  expect(output).toMatch(/:status: 200/)
+  expect(output).toMatch(/grpc-status: 0/)
+})
+
+test.runIf(hasNghttp)('a call with padded frames succeeds', async () => {
+  // `-b` adds this many bytes of padding to a frame.
+  const output = await echoWithNghttp('-b', '100')
+
+  expect(output).toMatch(/grpc-status: 0/)
+})
+
 test.runIf(hasNghttp)(
-  'nghttp receives headers, message and trailers when it uses Huffman codes, CONTINUATION and padding',
+  'oversized headers fail the call with RESOURCE_EXHAUSTED, and the connection survives',
   async () => {
-    const { stdout } = await run('nghttp', ['-v', '-n', '--no-dep', ...grpcFlags, `${url}/t.T/Echo`])
-    expect(stdout).toMatch(/:status: 200/)
-    expect(stdout).toMatch(/grpc-status: 0/)
+    // `--continuation` sends 32 KiB of headers, which need CONTINUATION frames. The server must read them to the end.
+    const output = await echoWithNghttp('--continuation')
 
-    // `-b` adds this many bytes of padding to a frame.
-    const padded = await run('nghttp', ['-v', '-n', '--no-dep', '-b', '100', ...grpcFlags, `${url}/t.T/Echo`])
-    expect(padded.stdout).toMatch(/grpc-status: 0/)
-
-    // `--continuation` sends 32 KiB of headers, which need CONTINUATION frames. The server must read them to the end,
-    // refuse the call with status 8 (RESOURCE_EXHAUSTED), and not end the connection (GOAWAY).
-    const continued = await run('nghttp', ['-v', '-n', '--no-dep', '--continuation', ...grpcFlags, `${url}/t.T/Echo`])
-    expect(continued.stdout).toMatch(/grpc-status: 8/)
-    expect(continued.stdout).toMatch(/the header list is larger than 16384 bytes/)
-    expect(continued.stdout).not.toMatch(/recv GOAWAY frame/)
+    expect(output).toMatch(/grpc-status: 8/)
+    expect(output).toMatch(/the header list is larger than 16384 bytes/)
+    expect(output).not.toMatch(/recv GOAWAY frame/)
   },
 )
 
@@ -71,7 +82,7 @@ test.runIf(hasNghttp)(
     const small = ['-w', '10', '-W', '10', '--header-table-size=0', '-s']
     const { stdout } = await run('nghttp', ['-n', '--no-dep', ...small, ...grpcFlags, `${url}/t.T/Large`])
 
-    // The statistics give the response's size, either in KiB or in bytes.
+    // The statistics give the response's size, with its 5-byte prefix, either in KiB or in bytes, and then the path.
     expect(stdout).toMatch(/\b(976K|1000005)\b.*\/t\.T\/Large/)
   },
 )
@@ -83,16 +94,17 @@ test.runIf(hasNghttp)(
     const okResponses = (): number => server?.counters.methods[0]?.handled[0] ?? 0
     const before = okResponses()
 
-    for (const [connections, streams] of [
-      ['8', '32'],
-      ['50', '1'],
-      ['2', '1000'],
-    ] as const) {
-      const load = ['-n', '4000', '-c', connections, '-m', streams]
+    const loads = [
+      { connections: '8', streamsPerConnection: '32' },
+      { connections: '50', streamsPerConnection: '1' },
+      { connections: '2', streamsPerConnection: '1000' },
+    ]
+    for (const { connections, streamsPerConnection } of loads) {
+      const load = ['-n', '4000', '-c', connections, '-m', streamsPerConnection]
       const { stdout } = await run('h2load', [...load, ...grpcFlags, `${url}/t.T/Echo`])
       expect(stdout).toMatch(/4000 succeeded, 0 failed, 0 errored/)
     }
 
-    expect(okResponses() - before).toBe(12_000)
+    expect(okResponses() - before).toBe(loads.length * 4000)
   },
 )

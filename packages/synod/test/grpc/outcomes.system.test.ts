@@ -1,29 +1,22 @@
 /** Tests of the status codes under which calls are counted, because alerts depend on them. */
 import { afterEach, expect, test } from 'vitest'
-import { Code, type GrpcChannel, type GrpcServer, type MethodCounters } from '../../src/grpc/index.ts'
+import { Code, type GrpcServer } from '../../src/grpc/index.ts'
 import { channelTo, closeAll, listening } from '../fixtures/grpc/sample-servers.ts'
 import { eventually, Handlers, open } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
 
-async function start(): Promise<{ server: GrpcServer; handlers: Handlers; channel: GrpcChannel }> {
-  const handlers = new Handlers()
-  const { server, port } = await listening({ routes: handlers.routes })
-  return { server, handlers, channel: channelTo(port) }
-}
-
-function countersOf(server: GrpcServer, path: string): MethodCounters | undefined {
-  return server.counters.methods.find((method) => method.path === path)
-}
-
-/** How often each status code occurred. */
+/** How often each status code has occurred in calls of one method. */
 function outcomes(server: GrpcServer, path: string): Record<number, number> {
-  const counted = (countersOf(server, path)?.handled ?? []).map((count, code) => [code, count] as const)
+  const method = server.counters.methods.find((candidate) => candidate.path === path)
+  const counted = (method?.handled ?? []).map((count, code) => [code, count] as const)
   return Object.fromEntries(counted.filter(([, count]) => count > 0))
 }
 
 test('pitfall W9: a stream whose client ends, cancels or disconnects never counts as unavailable', async () => {
-  const { server, handlers, channel } = await start()
+  const handlers = new Handlers()
+  const { server, port } = await listening({ routes: handlers.routes })
+  const channel = channelTo(port)
 
   const ended = open(channel, '/t.S/Echo')
   ended.stream.end()

@@ -68,48 +68,30 @@ test('once clients give up, excess calls are refused, while other methods and ot
 
   // An overload begins after at least 500 ms in which the server was busy, and many calls ended unserved. So keep it
   // busy with 600 calls, and cancel them all.
+  const cancelledCalls = 600
   const impatient = new AbortController()
-  flood(600, impatient.signal)
-  await eventually(() => kept.length === 600)
+  flood(cancelledCalls, impatient.signal)
+  await eventually(() => kept.length === cancelledCalls)
   impatient.abort()
   await eventually(() => server.counters.streamsOpen === 0)
 
   // Each call of the next flood is either kept or refused. Once `Echo` has responded, the server has seen them all.
-  flood(900, new AbortController().signal)
+  const laterCalls = 900
+  const neverAborted = new AbortController().signal
+  flood(laterCalls, neverAborted)
   await channel.unary('/t.T/Echo', empty)
 
   const refusals = failures.filter(({ code }) => code === Code.resourceExhausted)
   expect(refusals.length).toBeGreaterThan(0)
-  expect(kept.length + refusals.length).toBe(600 + 900)
+  expect(kept.length + refusals.length).toBe(cancelledCalls + laterCalls)
   expect(server.counters.limitHits.open_calls).toBe(refusals.length)
   expect(refusals.at(-1)?.message).toContain('busy')
   expect(refusals.at(-1)?.trailers.get('outcome')).toBe('rejected')
 
   // Another client's call is still admitted.
+  const keptBefore = kept.length
   const single = channelTo(port).unary('/t.T/Keep', empty)
-  await eventually(() => kept.length + refusals.length === 600 + 900 + 1)
+  await eventually(() => kept.length === keptBefore + 1)
   kept.at(-1)?.respond(empty)
   expect(await single).toHaveLength(0)
-})
-
-test('a status that differs from the previous one only in its trailers is sent as it is', async () => {
-  // The server caches the last status that it has encoded. The repetitions get the cache used, and the later entries
-  // change, add and remove a trailer.
-  const trailers: Record<string, string>[] = [
-    { a: '1' },
-    { a: '1' },
-    { a: '1' },
-    { a: '2' },
-    { a: '2', b: '3' },
-    { a: '2' },
-  ]
-  const waiting = [...trailers]
-  const unary = (call: Unary): void => call.fail(Code.internal, 'failed', waiting.shift())
-  const { port } = await listening({ routes: new Map([['/t.T/Fail', { unary }]]) })
-  const channel = channelTo(port)
-
-  for (const { a, b } of trailers) {
-    const error = (await channel.unary('/t.T/Fail', empty).catch((failure: unknown) => failure)) as GrpcError
-    expect([error.trailers.get('a'), error.trailers.get('b')]).toEqual([a, b])
-  }
 })

@@ -1,7 +1,7 @@
 /** Tests of "pages": HTTP/2 requests to the gRPC server that are not gRPC calls. Node's own client sends them. */
 import { connect as connectHttp2, constants, type ClientHttp2Session } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
-import type { Pages, PageRequest } from '../../src/grpc/index.ts'
+import type { Pages, PageRequest, ServeOptions } from '../../src/grpc/index.ts'
 import { atEnd, channelTo, closeAll, start } from '../fixtures/grpc/sample-servers.ts'
 import { eventually } from '../fixtures/grpc/stream-samples.ts'
 
@@ -44,8 +44,14 @@ const echo: Pages = {
   answer: (request) => request.respond(201, { 'x-asked': `${request.method} ${request.path}` }, request.body),
 }
 
+/** Starts a server that passes every page request to `pages`, and also has the gRPC method /t.T/Echo. */
+async function startWithPages(pages: Pages, options: Partial<ServeOptions> = {}): ReturnType<typeof start> {
+  const defaultLimits = {}
+  return start(defaultLimits, { pages, ...options })
+}
+
 test('pages of any length are served alongside calls on one connection', async () => {
-  const { port, server } = await start({}, { pages: echo })
+  const { port, server } = await startWithPages(echo)
   const client = connectTo(port)
   const post = { ':method': 'POST', ':path': '/a/b?c=d', 'content-type': 'application/json' }
 
@@ -73,13 +79,17 @@ test('a server without pages refuses a GET with status 405', async () => {
 })
 
 test('a body or header list that is too large is refused with an HTTP status', async () => {
-  const { port, server } = await start({}, { pages: { ...echo, bodyBytesMax: 1000 } })
+  const { port, server } = await startWithPages({ ...echo, bodyBytesMax: 1000 })
   const client = connectTo(port)
 
-  expect(await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1001))).toMatchObject({ status: 413 })
-  expect(await fetchPage(client, { 'x-long': 'y'.repeat(20_000) })).toMatchObject({ status: 431 })
+  const bodyTooLarge = await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1001))
+  const headersTooLarge = await fetchPage(client, { 'x-long': 'y'.repeat(20_000) })
+  const bodyAtLimit = await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1000))
+
+  expect(bodyTooLarge.status).toBe(413)
+  expect(headersTooLarge.status).toBe(431)
+  expect(bodyAtLimit.status).toBe(201)
   expect(server.counters.limitHits).toMatchObject({ message_size: 1, header_list: 1 })
-  expect(await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1000))).toMatchObject({ status: 201 })
 })
 
 test('an error in a page handler is logged and returns status 500', async () => {
@@ -88,7 +98,7 @@ test('an error in a page handler is logged and returns status 500', async () => 
   const answer = (): never => {
     throw new Error('on purpose')
   }
-  const { port } = await start({}, { pages: { ...echo, answer }, log })
+  const { port } = await startWithPages({ ...echo, answer }, { log })
 
   expect(await fetchPage(connectTo(port), { ':path': '/' })).toMatchObject({ status: 500 })
   expect(errors).toEqual(['a handler failed'])
@@ -101,7 +111,7 @@ test('a page handler is notified when its client cancels, and its response is dr
     kept.push(request)
     request.onClose(() => closed++)
   }
-  const { port } = await start({}, { pages: { ...echo, answer } })
+  const { port } = await startWithPages({ ...echo, answer })
   const client = connectTo(port)
   const stream = client.request({ ':path': '/' })
   stream.on('error', () => {})

@@ -5,11 +5,13 @@ import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { FrameType, Setting } from '../../src/grpc/http2/frames.ts'
 import type { Unary } from '../../src/grpc/index.ts'
-import { frame, hello, isAnswer, number, request, setting, split } from '../fixtures/grpc/raw-client.ts'
+import { frame, hello, isAnswer, number, request, setting, split, type RawClient } from '../fixtures/grpc/raw-client.ts'
 import { atEnd, closeAll, dial, pause, start } from '../fixtures/grpc/sample-servers.ts'
 import { eventually } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
+
+const mebibyte = 1024 * 1024
 
 /** Gives the server no flow-control window, so that it cannot send the body of any response. */
 const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
@@ -34,17 +36,19 @@ test('requests are deferred while 4 MiB of responses wait for a window, and all 
   expect(responsesSent()).toBe(4)
   expect(server.counters.limitHits.unsent_answers).toBe(1)
 
+  // Give the connection, and then every stream, a window far larger than all responses together.
   const openWindows = Buffer.concat([
     frame(FrameType.windowUpdate, 0, 0, number(0x7000_0000)),
     frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 2 ** 30)),
   ])
 
+  // From here on, only count the bytes. The raw client's own listener would copy all of them at every read.
   let received = 0
   wire.socket.removeAllListeners('data')
   wire.socket.on('data', (piece: Buffer) => (received += piece.length))
   wire.socket.write(openWindows)
-  await expect.poll(() => received).toBeGreaterThanOrEqual(50 * 1024 * 1024)
-  expect(responsesSent()).toBe(50)
+  await expect.poll(() => received).toBeGreaterThanOrEqual(calls.length * mebibyte)
+  expect(responsesSent()).toBe(calls.length)
 })
 
 test('deferred requests run even if the socket never fills and the client sends nothing more', async () => {
@@ -53,18 +57,19 @@ test('deferred requests run even if the socket never fills and the client sends 
 
   wire.socket.write(Buffer.concat([hello, ...requests(50)]))
 
-  const lastStream = 99
-  await expect.poll(() => isAnswer(lastStream)(split(wire.bytes))).toBe(true)
+  const lastStreamId = 2 * 50 - 1
+  const hasLastResponse = isAnswer(lastStreamId)
+  await expect.poll(() => hasLastResponse(split(wire.bytes))).toBe(true)
   expect(server.counters.limitHits.unsent_answers).toBe(1)
 })
 
 test('a connection is closed if too many responses are never read', async () => {
-  const { port, server, calls } = await start({ unreadBytesMax: 8 * 1024 * 1024 })
+  const { port, server, calls } = await start({ unreadBytesMax: 8 * mebibyte })
   const wire = dial(port)
   wire.socket.write(Buffer.concat([hello, noWindow, ...requests(20, '/t.T/Keep')]))
   await expect.poll(() => calls.length).toBeGreaterThanOrEqual(20)
 
-  for (const call of calls) call.respond(new Uint8Array(1024 * 1024))
+  for (const call of calls) call.respond(new Uint8Array(mebibyte))
 
   const frames = await wire.untilClosed()
   expect(frames.find(({ type }) => type === FrameType.goaway)?.payload.toString('latin1')).toContain(
@@ -74,19 +79,22 @@ test('a connection is closed if too many responses are never read', async () => 
 })
 
 test('at the total limit, the client with the most unread responses is disconnected and the others are not', async () => {
-  const { port, server, calls } = await start({ unreadBytesInAllMax: 8 * 1024 * 1024 })
-  const clients = [6, 3, 3].map((count) => {
+  const { port, server, calls } = await start({ unreadBytesInAllMax: 8 * mebibyte })
+  const connectWithCalls = (count: number): RawClient => {
     const wire = dial(port)
     wire.socket.write(Buffer.concat([hello, noWindow, ...requests(count, '/t.T/Keep')]))
     return wire
-  })
-  await expect.poll(() => calls.length).toBeGreaterThanOrEqual(12)
+  }
+  const greedy = connectWithCalls(6)
+  connectWithCalls(3)
+  connectWithCalls(3)
+  await expect.poll(() => calls.length).toBeGreaterThanOrEqual(6 + 3 + 3)
 
-  for (const call of calls) call.respond(new Uint8Array(1024 * 1024))
+  for (const call of calls) call.respond(new Uint8Array(mebibyte))
 
-  const [greedy] = clients
   await eventually(() => server.connections === 2)
-  expect((await greedy?.untilClosed())?.some(({ type }) => type === FrameType.goaway)).toBe(true)
+  const frames = await greedy.untilClosed()
+  expect(frames.some(({ type }) => type === FrameType.goaway)).toBe(true)
   expect(server.counters.limitHits.unread_answers).toBe(1)
 })
 

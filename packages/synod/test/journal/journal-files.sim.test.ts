@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { present } from '../../src/core/index.ts'
 import type { TallyContext } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import type { RaftMember } from '../../src/testing/raft-world.ts'
@@ -6,8 +7,8 @@ import type { RaftMember } from '../../src/testing/raft-world.ts'
 // A journal consists of segments, each in its own file. A snapshot makes the older segments needless, and the journal
 // then _releases_ them: it keeps their files, and reuses them for later segments.
 //
-// Goal: a restart does not affect that reuse. Method: segments of 16 KiB, with a snapshot after every few. A member is
-// restarted when most of its files belong to released segments.
+// Goal: a restart does not affect that reuse. Method: the test cluster's segments have 16 KiB, and it takes a snapshot
+// after every few. A member is restarted when most of its files belong to released segments.
 
 const snapshotLimits = {
   // Only the journal's growth triggers a snapshot, and never the number of entries.
@@ -26,7 +27,7 @@ test('segments released before a restart stay released, and their files are reus
   const cluster = new TallyCluster({ options: { snapshots: snapshotLimits } })
 
   cluster.startAll()
-  const victim = cluster.followers()[0] ?? 'b'
+  const victim = present(cluster.followers()[0], 'the cluster has a follower')
   const segments = (): RaftMember<TallyContext>['journal']['segments'] => cluster.present(victim).journal.segments
 
   let value = 0
@@ -45,15 +46,16 @@ test('segments released before a restart stay released, and their files are reus
     [...cluster.node(victim).disk.files.keys()].filter((name) => /^journal-\d/.test(name)).length
 
   // Write until there have been five snapshots, and only two segments are in use. At least two more files are released.
-  const snapshots = new Set<number>()
+  const snapshotIndexes = new Set<number>()
   putUntil(() => {
     const index = cluster.present(victim).status.snapshot?.index
-    if (index !== undefined) snapshots.add(index)
-    return snapshots.size > 4 && segments().inUse.length === 2
+    if (index !== undefined) snapshotIndexes.add(index)
+    return snapshotIndexes.size >= 5 && segments().inUse.length === 2
   })
-  const before = countFiles()
-  expect(before).toBeGreaterThan(3)
+  const filesBefore = countFiles()
+  expect(filesBefore).toBeGreaterThanOrEqual(4)
 
+  // After a restart, the released files are not mistaken for segments in use.
   cluster.kill(victim)
   cluster.start(victim)
   cluster.run(1000)
@@ -65,5 +67,5 @@ test('segments released before a restart stay released, and their files are reus
   putUntil(() => cluster.present(victim).status.snapshot?.index !== snapshot?.index)
 
   expect(allocate).not.toHaveBeenCalled()
-  expect(countFiles()).toBe(before)
+  expect(countFiles()).toBe(filesBefore)
 })
