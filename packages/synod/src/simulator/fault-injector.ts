@@ -1,4 +1,5 @@
 import { present, type Milliseconds, type NodeId } from '../core/index.ts'
+import { ArmedPowerCuts } from './armed-power-cuts.ts'
 import { flipBits, isDataFile, makeUnreadable, truncateFile } from './disk-damage.ts'
 import type { Fault } from './plan/faults.ts'
 import type { SubjectRun } from './subject-run.ts'
@@ -46,15 +47,14 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly downCounts = new Map<NodeId, number>()
   /** The faults that are currently active on single nodes. */
   private readonly activeFaults = new Set<NodeFault>()
-  /** Power cuts that wait until their node's total number of disk operations has reached `operations`. */
-  private readonly armedPowerCuts = new Map<NodeId, { operations: number; readonly cut: () => void }[]>()
+  private readonly armedPowerCuts = new ArmedPowerCuts()
   private readonly revertRule: RevertRule
 
   constructor(world: World<Simulated>, end: Milliseconds, revertRule: RevertRule = {}) {
     this.revertRule = revertRule
     this.world = world
     this.deadline = end
-    world.onDisk = (node) => this.onDiskOperation(node)
+    world.onDisk = (node) => this.armedPowerCuts.onDiskOperation(node)
   }
 
   /** Whether a fault currently keeps this node down. */
@@ -138,7 +138,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
 
   /**
    * Keeps a fault active until it is over. Faults of one type may overlap on a node, so whenever one begins or ends,
-   * `change` is called with all active ones. An empty list means that the node is free of this type again.
+   * `change` is called with all active ones. If A lasts from 10 to 60 ms, and B from 30 to 200, the calls are:
+   *
+   *     at 10: [A]     at 30: [A, B]     at 60: [B]     at 200: []
    */
   private applyUntilOver<Held extends NodeFault>(fault: Held, change: (activeFaults: readonly Held[]) => void): void {
     const isSameKind = (other: NodeFault): other is Held => other.type === fault.type && other.node === fault.node
@@ -302,26 +304,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       return
     }
 
-    const trigger = { operations: node.operations + fault.operations, cut }
-    this.armedPowerCuts.set(id, [...(this.armedPowerCuts.get(id) ?? []), trigger])
-
-    this.whenOver(fault, () => {
-      const others = (this.armedPowerCuts.get(id) ?? []).filter((other) => other !== trigger)
-      this.armedPowerCuts.set(id, others)
-    })
-  }
-
-  /** Fires the power cuts that were waiting for this disk operation. */
-  private onDiskOperation(node: VirtualNode<Simulated>): void {
-    const waiting = this.armedPowerCuts.get(node.id)
-    if (waiting === undefined) return
-
-    const due = waiting.filter(({ operations }) => operations <= node.operations)
-    if (due.length === 0) return
-
-    const remaining = waiting.filter(({ operations }) => operations > node.operations)
-    this.armedPowerCuts.set(node.id, remaining)
-    for (const { cut } of due) cut()
+    const disarm = this.armedPowerCuts.arm(node, fault.operations, cut)
+    this.whenOver(fault, disarm)
   }
 
   /**

@@ -22,6 +22,8 @@ interface Handshake<Simulated extends SimulatedNode> {
   /** The incarnation of `node` that began the handshake. */
   readonly nodeLife: number
   readonly peer: VirtualNode<Simulated>
+  /** The incarnation of `peer` that was running when the handshake began. */
+  readonly peerLife: number
   readonly linkToPeer: VirtualLink
   readonly linkFromPeer: VirtualLink
   /** How often `linkToPeer` had been reset when the handshake began. */
@@ -38,8 +40,8 @@ const retryAfter = 50
 const emptyContact = '{"v":1}'
 
 /**
- * Simulates the handshakes after which a node may send to a peer. `connect` sends a hello to the peer, `sendResponse`
- * carries the peer's response back, and `finish` acts on it.
+ * Simulates the handshakes after which a node may send to a peer. `connect` checks that one is needed and possible,
+ * `sendHello` carries the hello to the peer, `sendResponse` carries its response back, and `finish` acts on that.
  *
  * A node is a machine. Its `member` is the process that runs on it, and `life` is that process's incarnation number.
  * Its `contacts` are the addresses of the peers that it wants to reach, and `welcomedBy` lists those that have accepted
@@ -90,16 +92,22 @@ export class Handshakes<Simulated extends SimulatedNode> {
     }
 
     const { resets } = linkToPeer
+    const handshake = { node, nodeLife, peer, peerLife, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
+    this.sendHello(handshake, member, diskId)
+  }
+
+  /** Carries the hello of the process `member` to the peer, which accepts or refuses it by calling `respond`. */
+  private sendHello(handshake: Handshake<Simulated>, member: Simulated, diskId: string): void {
+    const { world } = this
+    const { node, peer, peerLife, linkToPeer, bothLive } = handshake
     const { cluster } = member.options
     const { protocol } = member.codec
-    const ownContact = node.contacts[from] ?? ''
+    const ownContact = node.contacts?.[node.id] ?? ''
     const contact = ownContact === '' ? emptyContact : ownContact
     // How far the peer's journal had got when this node last heard from it. Runs from older replay files omit that.
-    const lastSeen = member.lastSeen?.(to)
-    const hello = { cluster, from, to, diskId, protocol, contact, lastSeen }
+    const lastSeen = member.lastSeen?.(peer.id)
+    const hello = { cluster, from: node.id, to: peer.id, diskId, protocol, contact, lastSeen }
 
-    // The hello travels to the peer, whose process accepts or refuses it by calling `respond`.
-    const handshake = { node, nodeLife, peer, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
     const respond = (refusal: Refusal | undefined): void => {
       // Count the new connection, so that the world ignores the end of an older one. Runs from older replay files do
       // not count their connections.

@@ -1,8 +1,7 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 import type { Check } from './check.ts'
-import { pick } from './plan/draws.ts'
+import { imposeLastingFault, TotalPartition } from './liveness-faults.ts'
 import type { SubjectRun } from './subject-run.ts'
-import type { LinkImpairment } from './virtual/link-impairment.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
@@ -52,14 +51,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const core = chooseCore(context)
   if (core === undefined) return undefined
 
-  // A node's `life` is 0 until its first start. Machines that were never started need no fault.
-  const started = [...world.nodes.values()].filter(({ life }) => life !== 0)
-  const outside = started.map(({ id }) => id).filter((id) => !core.includes(id))
-  const faults: string[] = []
-  for (const id of outside) {
-    const description = imposeLastingFault(context, id, core)
-    faults.push(`${id} ${description}`)
-  }
+  const faults = imposeFaultsOutside(context, core)
   partition.end()
 
   // From here on, a bug would make the check fail, so the run counts as a test of it.
@@ -72,12 +64,22 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   if (hasSettled) return { core, took: world.now - began }
 
   const waits = core.map((id) => `${id} ${subjectRun.waitsFor(id)}`)
-  const otherNodes = outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`
+  const otherNodes = faults.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`
   context.check.fail(
     `nodes ${core.join(', ')} made no progress within ${timeLimit} ms, although all links between them are up` +
       `${otherNodes}: ${waits.join('; ')}`,
   )
   return undefined
+}
+
+/** Gives each node outside the core a lasting fault. Returns their descriptions, such as "c is dead". */
+function imposeFaultsOutside<Simulated extends SimulatedNode, Node>(
+  context: LivenessContext<Simulated, Node>,
+  core: readonly NodeId[],
+): string[] {
+  // A node's `life` is 0 until its first start. Machines that were never started need no fault.
+  const outside = [...context.world.nodes.values()].filter(({ id, life }) => life !== 0 && !core.includes(id))
+  return outside.map(({ id }) => `${id} ${imposeLastingFault(context, id, core)}`)
 }
 
 /** Restarts the processes that a disk fault has halted, and speeds up the links that are too slow for any progress. */
@@ -138,71 +140,4 @@ function failIfNodesAreStuck<Simulated extends SimulatedNode, Node>(
   const waits = stuck.map(({ id }) => `${id} ${subjectRun.waitsFor(id)}`)
   if (waits.length > 0)
     check.fail(`no quorum can make progress ${startupTime(patience)} ms after all faults ended: ${waits.join('; ')}`)
-}
-
-/** Cuts every link in both directions, until it is ended. */
-class TotalPartition<Simulated extends SimulatedNode> {
-  private readonly world: World<Simulated>
-  private readonly links: readonly string[]
-  private readonly impairment: LinkImpairment = { cut: true }
-
-  constructor(world: World<Simulated>) {
-    this.world = world
-    const ids = [...world.nodes.keys()]
-    this.links = ids.flatMap((from) => ids.filter((to) => to !== from).map((to) => `${from}>${to}`))
-    for (const link of this.links) world.link(link).impair(this.impairment)
-  }
-
-  end(): void {
-    for (const link of this.links) this.world.link(link).restore(this.impairment)
-  }
-}
-
-/**
- * Gives a node outside the core one of five lasting faults, at random, and returns its description. Links are named
- * `from>to`.
- */
-function imposeLastingFault<Simulated extends SimulatedNode, Node>(
-  context: LivenessContext<Simulated, Node>,
-  id: NodeId,
-  core: readonly NodeId[],
-): string {
-  const { world } = context
-  const stream = world.draws.for(`what stays wrong with ${id}`)
-  const impose = (links: readonly string[], impairment: LinkImpairment): void => {
-    for (const link of links) {
-      world.link(link).impair(impairment)
-      context.onHeal(() => world.link(link).restore(impairment))
-    }
-  }
-  const linksToCore = core.map((other) => `${id}>${other}`)
-  const linksFromCore = core.map((other) => `${other}>${id}`)
-
-  // Some protocols need not tolerate a badly connected node. For those, the fault is always a clean cut.
-  if (context.subjectRun.isolatesCore?.() === true) {
-    impose([...linksToCore, ...linksFromCore], { cut: true })
-    return 'is cut off'
-  }
-
-  switch (pick(stream, ['dead', 'mute', 'deaf', 'lossy', 'partial'] as const)) {
-    case 'dead':
-      // A process that has halted is killed too, but only one that was running is restarted later.
-      if (world.isUp(id)) context.onHeal(() => world.start(id))
-      if (world.node(id).member !== undefined) world.kill(id)
-      return 'is dead'
-    case 'mute':
-      impose(linksToCore, { cut: true })
-      return 'cannot send messages'
-    case 'deaf':
-      impose(linksFromCore, { cut: true })
-      return 'receives no messages'
-    case 'lossy':
-      impose([...linksToCore, ...linksFromCore], { loss: 0.8 })
-      return 'loses most messages in both directions'
-    case 'partial':
-      // Cut the links with all core nodes but the first.
-      impose(linksToCore.slice(1), { cut: true })
-      impose(linksFromCore.slice(1), { cut: true })
-      return `is connected to ${core[0]} only`
-  }
 }

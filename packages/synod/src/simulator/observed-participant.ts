@@ -1,9 +1,6 @@
-import { Copies } from './copies.ts'
 import {
   AssertionFailed,
   notPromise,
-  Reader,
-  Writer,
   type Codec,
   type Command,
   type Index,
@@ -13,6 +10,7 @@ import {
   type Term,
 } from '../core/index.ts'
 import type { ParticipantEnvironment, ParticipantObserver, Responds } from '../participant/index.ts'
+import { DurableState } from './durable-state.ts'
 import { jsonOf } from './json-codec.ts'
 import type { Decision, Input, ParticipantNode } from './participant-node.ts'
 import type { Json } from './plan/plan.ts'
@@ -28,10 +26,6 @@ interface Listener {
 /**
  * Tracks one node of a user's protocol across restarts, and is the `ParticipantNode` that invariants see. The node's
  * process calls `begin`, `persisted`, `synced`, `decides` and `responds` to report what the protocol does.
- *
- * To offer the `durable` state, it keeps a second instance of the protocol, which handles no events and is only given
- * the synced records. A record takes three steps: `persisted` queues it, `synced` counts it as being on disk, and the
- * next read of `durable` passes it to the second instance's `restore`.
  */
 export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>
   implements ParticipantNode<P['state']>, ParticipantObserver<P, Durable>
@@ -43,20 +37,11 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   /** The current incarnation's logger. */
   log: Logger | undefined
   private readonly make: (env: ParticipantEnvironment<Message, Durable> & Responds) => P
-  private readonly codec: Codec<Message, Durable>
   private readonly listener: Listener
   private readonly decidedIndexes = new Set<Index>()
-  private readonly copies = new Copies()
   /** The current incarnation's instance. Before the first start, an idle one stands in for it. */
   private protocol: P
-  /** Another instance, which knows only the durable records. */
-  private durableInstance: P
-  /** The records of this incarnation that `durableInstance` has not restored yet. */
-  private readonly unrestoredRecords: Durable[] = []
-  /** How many records of this incarnation `durableInstance` has restored. */
-  private restoredCount = 0
-  /** How many records of this incarnation are on disk. */
-  private syncedCount = 0
+  private readonly durableState: DurableState<P, Message, Durable>
 
   constructor(
     id: NodeId,
@@ -67,43 +52,34 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     this.listener = listener
     this.id = id
     this.make = make
-    this.codec = codec
     this.protocol = this.createIdleInstance()
-    this.durableInstance = this.protocol
+    this.durableState = new DurableState(this.protocol, codec)
   }
 
   get state(): P['state'] {
     return this.protocol.state
   }
 
-  /** Brings `durableInstance` up to date on demand, with the records that have become durable since the last call. */
+  /** The state that the node would recover from its synced records. */
   get durable(): P['state'] {
-    const ready = this.unrestoredRecords.splice(0, this.syncedCount - this.restoredCount)
-    for (const record of ready) this.durableInstance.restore(record)
-    this.restoredCount += ready.length
-    return this.durableInstance.state
+    return this.durableState.state
   }
 
   /** Begins an incarnation with the records that were read from disk, which are all durable by now. */
   begin(protocol: P, read: readonly Durable[]): void {
     this.protocol = protocol
-    this.durableInstance = this.createIdleInstance()
-    for (const record of read) this.durableInstance.restore(this.copy(record))
-
-    this.unrestoredRecords.length = 0
-    this.restoredCount = 0
-    this.syncedCount = 0
+    this.durableState.restart(this.createIdleInstance(), read)
     this.incarnation++
   }
 
   /** Notes a record that the protocol has written, and that may not be synced yet. */
   persisted(record: Durable): void {
-    this.unrestoredRecords.push(this.copy(record))
+    this.durableState.persisted(record)
   }
 
   /** Notes that the first `count` records of this incarnation are durable. */
   synced(count: number): void {
-    this.syncedCount = count
+    this.durableState.synced(count)
   }
 
   /** Calls an input method. Returns false if the protocol rejected the argument. */
@@ -125,16 +101,6 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   responds(id: number, result: unknown): void {
     this.log?.debug('responds', { id, result })
     this.listener.responds(id, result)
-  }
-
-  /** Encodes and decodes the record, so that the live and durable instances share no objects. */
-  private copy(record: Durable): Durable {
-    const out = new Writer()
-    this.codec.record(record, out)
-    // The codec's output has two parts: `control` holds the encoded fields, and `payload` any large byte arrays.
-    const control = out.control.slice(0, out.length)
-    const payload = this.copies.joined(out.payload)
-    return this.codec.readRecord(new Reader(control, payload))
   }
 
   private createIdleInstance(): P {

@@ -1,5 +1,6 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 import { declareCheck, type Check, type CheckContext } from './check.ts'
+import { HealthExpectations } from './health-expectations.ts'
 import { assignFaults, injectLastingFault } from './outage-faults.ts'
 import { shuffled, type Duration } from './plan/draws.ts'
 import type { LastingFault } from './plan/faults.ts'
@@ -103,8 +104,7 @@ class Outage<Simulated extends SimulatedNode> {
   private readonly isPartialPartition: boolean
   /** When each healthy member last acknowledged a write. */
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
-  /** The members whose last write was acknowledged within the longest supported round trip. */
-  private readonly lastWriteWasPrompt = new Set<NodeId>()
+  private readonly expectations: HealthExpectations
   /** Whether healthy members must report no problem now: the failover is over, and the faults are still in place. */
   private isHealthRequired = false
   /** The loop `keepWriting` runs until the third phase is over. */
@@ -121,6 +121,11 @@ class Outage<Simulated extends SimulatedNode> {
     this.faulty = assignFaults(context.faults.slice(0, spare), order, leader)
     this.healthy = order.filter((id) => !this.faulty.has(id))
     this.isPartialPartition = [...this.faulty.values()].some(({ type }) => type === 'partial')
+    this.expectations = new HealthExpectations({
+      latency: context.latency,
+      roundTripMax: context.subjectRun.roundTripMax ?? Infinity,
+      isPartialPartition: this.isPartialPartition,
+    })
   }
 
   run(): readonly NodeId[] {
@@ -133,8 +138,7 @@ class Outage<Simulated extends SimulatedNode> {
     for (const id of this.healthy) this.keepWriting(id)
     this.keepPollingHealth()
 
-    let hasServed = this.runAndCheckWrites(2 * phaseTime)
-    if (hasServed) hasServed = this.runThirdPhase(phaseTime)
+    const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runThirdPhase(phaseTime)
     this.isWriting = false
     if (hasServed) {
       for (const remove of removals) remove()
@@ -166,8 +170,8 @@ class Outage<Simulated extends SimulatedNode> {
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
         if (isAcknowledged) this.acknowledgedAt.set(id, world.now)
-        const isPrompt = isAcknowledged && world.now - sentAt <= this.roundTripMax
-        this.checkHealthAfterWrite(id, isPrompt)
+        const provesLeader = this.expectations.recordWrite(id, isAcknowledged, world.now - sentAt)
+        if (provesLeader) this.checkReportsNoProblem(id)
 
         // The pause grows with the number of clients, so that together they send at most four writes per pace.
         world.schedule.after((pace * this.healthy.length) / 4, () => this.keepWriting(id))
@@ -196,7 +200,7 @@ class Outage<Simulated extends SimulatedNode> {
     const selectTime = this.isPartialPartition ? Math.max : Math.min
     const hasWaitedTooLong = (): boolean => world.now - selectTime(...this.acknowledgedAt.values()) > limit
     const afterEvent = (): boolean => {
-      if (this.isLeaderCertain) for (const id of this.healthy) this.checkReportsNoProblem(id)
+      if (this.expectations.isLeaderCertain) for (const id of this.healthy) this.checkReportsNoProblem(id)
       return hasWaitedTooLong()
     }
 
@@ -204,38 +208,6 @@ class Outage<Simulated extends SimulatedNode> {
     const isStuck = this.context.advance(duration, afterEvent)
     if (isStuck) this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
     return !isStuck
-  }
-
-  /**
-   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. There are two
-   * cases in which it need not be:
-   *
-   * - There is a partial partition.
-   * - The network has `stragglers`, which are rare slow messages, and their delay (`straggle`) exceeds the longest
-   *   supported round trip. Each holds up its whole connection, and several can depose the leader.
-   */
-  private get isLeaderCertain(): boolean {
-    const { latency } = this.context
-    const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.roundTripMax
-    return !hasLongDelays && !this.isPartialPartition
-  }
-
-  /** The longest round trip between members that the system under test supports. */
-  private get roundTripMax(): Milliseconds {
-    return this.context.subjectRun.roundTripMax ?? Infinity
-  }
-
-  /**
-   * Checks a member's health report even where `isLeaderCertain` is false. Prompt acknowledgements prove that the
-   * member has a leader with a quorum, so it must report no problem. It takes two in a row: just after an election, the
-   * member may not have asked the new leader for a read index yet.
-   */
-  private checkHealthAfterWrite(id: NodeId, isPrompt: boolean): void {
-    const isLeaderConfirmed = isPrompt && this.lastWriteWasPrompt.has(id)
-    if (isLeaderConfirmed) this.checkReportsNoProblem(id)
-
-    if (isPrompt) this.lastWriteWasPrompt.add(id)
-    else this.lastWriteWasPrompt.delete(id)
   }
 
   /** Fails the check if this healthy member reports a problem during the third phase. */

@@ -184,6 +184,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   submit(id: NodeId, client: string, operation: Json, answer: (outcome: Answer, response?: string) => void): void {
     const { member } = this.context.world.node(id)
     const { request } = operation as { readonly request?: Json }
+
+    // An input, such as `{ "propose": 7 }`, is answered at once.
     if (this.requests === undefined || request === undefined) {
       answer(this.callInputMethods(member, operation) ? 'ok' : 'rejected')
       return
@@ -243,19 +245,24 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
 
   /** Returns a minimal core, whose nodes depend on the seed, or undefined if too few nodes are working. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const { nodes, seed } = this.plan
-    const { byzantine } = this.description
-    const defaultQuorum = byzantine === undefined ? majority : (all: number): number => all - byzantine.tolerates(all)
-    const { quorum = defaultQuorum } = this.description
     const working = candidates.filter((id) => this.takesPart(id) && this.isHonest(id))
-    const size = quorum === 'all that work' ? working.length : quorum(nodes.length, this.settings.protocol)
-
+    const size = this.coreSize(working.length)
     if (working.length < Math.max(1, size)) return undefined
 
     // Rotate the list, so that different seeds choose different nodes.
-    const first = seed % working.length
+    const first = this.plan.seed % working.length
     const rotated = [...working.slice(first), ...working.slice(0, first)]
     return rotated.slice(0, size).toSorted()
+  }
+
+  /** The user's `quorum`. By default, it is a majority, or all nodes but the tolerated number of Byzantine ones. */
+  private coreSize(workingCount: number): number {
+    const { quorum, byzantine } = this.description
+    const clusterSize = this.plan.nodes.length
+
+    if (quorum === 'all that work') return workingCount
+    if (quorum !== undefined) return quorum(clusterSize, this.settings.protocol)
+    return byzantine === undefined ? majority(clusterSize) : clusterSize - byzantine.tolerates(clusterSize)
   }
 
   /** Whether the node is running, so that it can be in the core. */

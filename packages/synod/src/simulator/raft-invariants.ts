@@ -138,43 +138,58 @@ function logMatching(): Check {
  */
 function leaderCompleteness(): Check {
   const logs = new LogTracker()
-  /** For each position of the log, the entry, and the node that committed it in the earliest term. */
-  const commits: { readonly id: NodeId; readonly entry: Entry; readonly term: Term }[] = []
-  /** The leader of each term, with its log when it was first seen to lead. */
-  const leaders = new Map<Term, { readonly id: NodeId; readonly log: readonly Entry[] }>()
+  const commits = new Map<Index, Commit>()
+  const leaders = new Map<Term, Leader>()
 
-  /** Checks the leader of `term` for the commits at the positions from `from` up to `to`, which is excluded. */
-  const findMissingEntry = (term: Term, from: number, to: number): string | undefined => {
-    const leader = leaders.get(term)
-    for (let position = from; position < to; position++) {
-      const commit = commits[position]
-      if (commit !== undefined && commit.term < term && !isSameData(leader?.log[position], commit.entry))
-        return `${leader?.id} leads term ${term} without entry ${position + 1} ${entryText(commit.entry)}, which ${commit.id} had committed by term ${commit.term}`
+  const checkNewCommits = (id: NodeId, { currentTerm, log, commitIndex }: RaftView): string | undefined => {
+    const { unchanged } = logs.update(id, log, commitIndex)
+    for (const [offset, entry] of log.slice(unchanged, commitIndex).entries()) {
+      const index = unchanged + offset + 1
+      // The earliest term in which the entry was committed binds the most leaders, so a later one adds nothing.
+      const earliestTerm = commits.get(index)?.term ?? Infinity
+      if (earliestTerm <= currentTerm) continue
+
+      const commit = { id, term: currentTerm, index, entry }
+      commits.set(index, commit)
+      for (const leader of leaders.values()) if (lacks(leader, commit)) return missingEntryText(leader, commit)
     }
     return undefined
   }
 
-  return (id, { isLeader, currentTerm, log, commitIndex }) => {
-    // Check the node's newly committed entries against all leaders so far.
-    const { unchanged } = logs.update(id, log, commitIndex)
-    for (const [offset, entry] of log.slice(unchanged, commitIndex).entries()) {
-      const position = unchanged + offset
-      // The earliest term in which the entry was committed binds the most leaders, so a later one adds nothing.
-      const earliestTerm = commits[position]?.term ?? Infinity
-      if (earliestTerm <= currentTerm) continue
-
-      commits[position] = { id, entry, term: currentTerm }
-      for (const term of leaders.keys()) {
-        const violation = findMissingEntry(term, position, position + 1)
-        if (violation !== undefined) return violation
-      }
-    }
-
-    // Check a new leader against all commits so far.
+  const checkNewLeader = (id: NodeId, { isLeader, currentTerm, log }: RaftView): string | undefined => {
     if (!isLeader || leaders.has(currentTerm)) return undefined
-    leaders.set(currentTerm, { id, log: [...log] })
-    return findMissingEntry(currentTerm, 0, commits.length)
+
+    const leader = { id, term: currentTerm, log: [...log] }
+    leaders.set(currentTerm, leader)
+    for (const commit of commits.values()) if (lacks(leader, commit)) return missingEntryText(leader, commit)
+    return undefined
   }
+
+  return (id, view) => checkNewCommits(id, view) ?? checkNewLeader(id, view)
+}
+
+/** The node `id` was in `term` when it was seen to have committed this entry. */
+interface Commit {
+  readonly id: NodeId
+  readonly term: Term
+  readonly index: Index
+  readonly entry: Entry
+}
+
+/** The leader of a term, with its log when it was first seen to lead. */
+interface Leader {
+  readonly id: NodeId
+  readonly term: Term
+  readonly log: readonly Entry[]
+}
+
+/** Whether the entry was committed before the leader's term, and yet is not in its log. */
+function lacks(leader: Leader, commit: Commit): boolean {
+  return commit.term < leader.term && !isSameData(leader.log[commit.index - 1], commit.entry)
+}
+
+function missingEntryText(leader: Leader, commit: Commit): string {
+  return `${leader.id} leads term ${leader.term} without entry ${commit.index} ${entryText(commit.entry)}, which ${commit.id} had committed by term ${commit.term}`
 }
 
 /**

@@ -1,6 +1,6 @@
 import { assert, type NodeId, type RandomState } from '../core/index.ts'
 import { check, Recorder, type Call, type History, type Model, type Verdict } from '../history/index.ts'
-import { jsonOf } from './json-codec.ts'
+import { LostRequests } from './lost-requests.ts'
 import type { ParticipantNode } from './participant-node.ts'
 import type { Json } from './plan/plan.ts'
 import type { SimulatedNode } from './simulated-node.ts'
@@ -40,10 +40,9 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly recorder: Recorder<unknown, unknown>
   /** The clients that wait, by request ID. A client is removed when its request has an outcome, or when it gives up. */
   private readonly waiting = new Map<number, WaitingClient>()
-  /** The JSON text of each request that was neither answered nor rejected, by ID, even if its client gave up. */
-  private readonly withoutOutcome = new Map<number, string>()
-  /** The JSON texts of all requests so far. */
-  private readonly requestTexts = new Set<string>()
+  private readonly lostRequests = new LostRequests()
+  /** The number of requests so far. Their IDs count from 1. */
+  private requestCount = 0
 
   constructor(model: Requests['model'], context: RunContext<Simulated>) {
     this.model = model
@@ -56,12 +55,10 @@ export class RequestHistory<Simulated extends SimulatedNode> {
    * history, each request is a client of its own, whose name is the request's ID.
    */
   submit(waiting: WaitingClient, operation: Json, send: (request: ClientRequest<Json>) => boolean): void {
-    const request = { id: this.requestTexts.size + 1, operation }
-    const { id } = request
-    const text = JSON.stringify(request)
+    const id = ++this.requestCount
+    const request = { id, operation }
 
-    this.requestTexts.add(text)
-    this.withoutOutcome.set(id, text)
+    this.lostRequests.submitted(request)
     this.waiting.set(id, waiting)
     this.recorder.invoke(String(id), this.context.now(), operation)
 
@@ -74,19 +71,19 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     const wasWaiting = this.waiting.delete(id)
     if (!wasWaiting) return
 
-    this.withoutOutcome.delete(id)
+    this.lostRequests.gotOutcome(id)
     this.recorder.rejected(String(id), this.context.now(), 'rejected')
     waiting.answer('rejected')
   }
 
   /** Records a response. It is ignored unless it is the first one from the node to which the request was sent. */
   respond(node: NodeId, id: number, result: unknown): void {
-    checkRequestId(id, this.requestTexts.size)
+    checkRequestId(id, this.requestCount)
     const waiting = this.waiting.get(id)
     if (waiting?.node !== node) return
 
     this.waiting.delete(id)
-    this.withoutOutcome.delete(id)
+    this.lostRequests.gotOutcome(id)
 
     const text = JSON.stringify(result ?? null)
     this.recorder.ok(String(id), this.context.now(), JSON.parse(text))
@@ -107,7 +104,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()
-    const lost = this.lostRequestIds(nodes)
+    const lost = this.lostRequests.find(nodes)
     // In the history, an event's `client` is the ID of its request.
     const events = whole.events.filter((event) => !('client' in event && lost.has(Number(event.client))))
 
@@ -125,26 +122,6 @@ export class RequestHistory<Simulated extends SimulatedNode> {
       'judged in time',
       `the linearizability check reached its limit on ${verdict.limit}: spread the operations over more keys, or lower the load`,
     )
-  }
-
-  /** Returns the IDs of the requests that have no outcome, and that no node has decided. */
-  private lostRequestIds(nodes: readonly ParticipantNode<unknown>[]): ReadonlySet<number> {
-    // Several nodes report the same decision, so keep one command for each index of the log.
-    const commandsByIndex = new Map(
-      nodes.flatMap(({ decided }) => decided.map(({ index, command }) => [index, command])),
-    )
-    const decidedTexts = new Set<string>()
-    for (const command of commandsByIndex.values()) {
-      if (command !== undefined) decidedTexts.add(JSON.stringify(jsonOf(command)))
-    }
-
-    // The decisions show what is lost only if the protocol decides the requests themselves. It may report no decisions
-    // at all, or decide other commands, such as a batch that could contain any request. Then nothing counts as lost.
-    const areAllRequests = [...decidedTexts].every((text) => this.requestTexts.has(text))
-    if (decidedTexts.size === 0 || !areAllRequests) return new Set()
-
-    const lost = [...this.withoutOutcome].filter(([, text]) => !decidedTexts.has(text))
-    return new Set(lost.map(([id]) => id))
   }
 
   /** Searches for an order of the requests that explains all results, in at most this many steps. */

@@ -320,45 +320,35 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   /** Runs the plan's outage, if it has one. Returns the members that it hit. */
   private checkOutage(): readonly NodeId[] {
-    const { world, subjectRun, plan, pace } = this
-    const { outage: faults = [], patience } = plan
+    const { outage: faults = [], latency } = this.plan
     if (faults.length === 0) return []
 
     let minority: readonly NodeId[] = []
     this.reportingExceptions(() => {
       this.healAll()
-      minority = runOutage({
-        world,
-        subjectRun,
-        latency: plan.latency,
-        faults,
-        pace,
-        patience,
-        advance: (duration, done) => !this.isOver && this.runUntil(world.now + duration, done),
-        checks: declareOutageChecks(this.checkContext),
-      })
+      const checks = declareOutageChecks(this.checkContext)
+      minority = runOutage({ ...this.finalPhaseContext(), latency, faults, checks })
     })
     return minority
   }
 
   /** Runs the plan's slowdown of all disks, if it has one. */
   private checkSlowdown(): void {
-    const { world, subjectRun, plan, pace } = this
-    const { slowdown, patience } = plan
+    const { slowdown } = this.plan
     if (slowdown === undefined || this.violation !== undefined) return
 
     this.reportingExceptions(() => {
       this.healAll()
-      runSlowdown({
-        world,
-        subjectRun,
-        slowdown,
-        pace,
-        patience,
-        advance: (duration, done) => !this.isOver && this.runUntil(world.now + duration, done),
-        checks: declareSlowdownChecks(this.checkContext),
-      })
+      runSlowdown({ ...this.finalPhaseContext(), slowdown, checks: declareSlowdownChecks(this.checkContext) })
     })
+  }
+
+  /** Returns what both the outage and the slowdown need from this run. */
+  private finalPhaseContext() {
+    const { world, subjectRun, plan, pace } = this
+    const advance = (duration: Milliseconds, done: () => boolean): boolean =>
+      !this.isOver && this.runUntil(world.now + duration, done)
+    return { world, subjectRun, pace, patience: plan.patience, advance }
   }
 
   /** Continues the run without any fault, for the subject's properties that hold only then. */
@@ -406,18 +396,22 @@ export class Run<Simulated extends SimulatedNode, Node> {
     // `member` is the machine's process, or undefined after a crash. `halted` is set if it has stopped by itself.
     const isUp = machine.member !== undefined && machine.halted === undefined
 
-    // The observer normally learns of a change at the end of this method. If we return before that, tell it now.
-    const returnsEarly = this.violation !== undefined || !isUp
-    if (returnsEarly) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
-    if (this.violation !== undefined) return
-
-    this.haltCheck.markInForce()
-    if (machine.halted !== undefined) {
-      this.handleHalt(machine, machine.halted)
+    if (this.violation !== undefined) {
+      // The run is ending, so nothing more is checked.
+      this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
       return
     }
-    if (machine.member === undefined) return
 
+    this.haltCheck.markInForce()
+    if (isUp) {
+      this.checkInvariants(id)
+    } else {
+      this.observer.changed?.(id, undefined)
+      if (machine.halted !== undefined) this.handleHalt(machine, machine.halted)
+    }
+  }
+
+  private checkInvariants(id: NodeId): void {
     // The system under test may tell us that nothing which the invariants read has changed.
     if (this.subjectRun.changed?.(id) === false) return
 

@@ -75,14 +75,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const isWanted = (part: OptionalPart): boolean => without !== 'all' && !without.includes(part)
 
   // 1. The nodes, the length of the run, and the protocol's settings.
-  const clusterStream = draws.for('swarm: the cluster')
-  const size = options.nodes ?? pick(clusterStream, subject.sizes)
-  const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
-
-  const withStrikes = size > 1 && drawHasStrikes(subject, draws, without)
-  const paces = withStrikes ? between(clusterStream, 15, 45) : between(clusterStream, 30, 120)
-  const duration = options.duration ?? Math.round(subject.pace * paces)
-
+  const { nodes, duration, withStrikes, typeProbability } = drawOutline(subject, draws, options)
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
   // Older subjects turn on fast failover by changing their settings. For all others, this is undefined.
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
@@ -90,9 +83,6 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data.
   const mix = draws.for('swarm: mix of faults')
   const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
-  // The chance that a fault type occurs in this run at all. Strikes need a cluster that works most of the time, so
-  // their runs have few other faults.
-  const typeProbability = withStrikes ? pick(clusterStream, [0, 0.05, 0.15]) : 0.4
   const drawnFaults =
     without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeProbability })
   const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
@@ -145,6 +135,33 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   }
 
   return alignFaultsWithOperations(subject, draws, plan, without)
+}
+
+/** The basic choices for a run, on which the other parts of its plan depend. */
+interface Outline {
+  readonly nodes: readonly NodeId[]
+  readonly duration: Milliseconds
+  readonly withStrikes: boolean
+  /** The probability that any one type of random fault occurs in the run at all. */
+  readonly typeProbability: number
+}
+
+function drawOutline<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  options: SwarmOptions,
+): Outline {
+  const stream = draws.for('swarm: the cluster')
+  const size = options.nodes ?? pick(stream, subject.sizes)
+  const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
+
+  const withStrikes = size > 1 && drawHasStrikes(subject, draws, options.without ?? [])
+  const paces = withStrikes ? between(stream, 15, 45) : between(stream, 30, 120)
+  const duration = options.duration ?? Math.round(subject.pace * paces)
+
+  // Strikes need a cluster that works most of the time, so their runs have few other faults.
+  const typeProbability = withStrikes ? pick(stream, [0, 0.05, 0.15]) : 0.4
+  return { nodes, duration, withStrikes, typeProbability }
 }
 
 /** Whether a subject's nodes can handle this type of fault. Any subject with fast failover can handle flapping. */

@@ -64,8 +64,12 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.startAll()
   cluster.run(1000)
 
-  // Removing and adding c's contacts, the addresses of its peers, starts a handshake. Doing that twice leaves two in
-  // flight, because a's responses take 50 ms. The run stops when the first has completed.
+  // Removing and adding c's contacts, the addresses of its peers, starts a handshake. a's responses take 50 ms:
+  //
+  //      0 ms   c starts the first handshake
+  //     20 ms   c starts the second handshake
+  //    ~50 ms   the first completes, and the connection is reset at once
+  //    ~70 ms   the response to the second arrives, and must not count as a new connection
   const { links } = cluster.present('c').ports
   const { contacts = {}, welcomedBy } = cluster.node('c')
   cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })

@@ -12,6 +12,7 @@ import {
   type RandomState,
 } from '../core/index.ts'
 import { Copies } from './copies.ts'
+import { EventLoop } from './event-loop.ts'
 import { Handshakes } from './handshakes.ts'
 import type { Bottleneck } from './plan/bottlenecks.ts'
 import { Draws, draw, type Duration } from './plan/draws.ts'
@@ -84,7 +85,6 @@ export interface SentFrame {
  * - A frame is one encoded message. A link is one direction between two nodes, and is named `from>to`.
  * - As in production, a node can send to a peer only after a handshake. Its `welcomedBy` lists the peers that have
  *   accepted one, and its `contacts` lists the addresses of those that it wants to reach.
- * - A turn is one event of a process, and the `flush` calls that the process asks for at its end.
  *
  * Every event of a process goes through `deliver`, which runs it at once or queues it while the node is busy. `enter`
  * and `act` are shorthands that create the event from a function.
@@ -96,6 +96,7 @@ export class World<Simulated extends SimulatedNode> {
   readonly draws: Draws
   readonly bottlenecks: VirtualBottlenecks
   private readonly frameCopies = new Copies()
+  private readonly eventLoop: EventLoop<Simulated> = new EventLoop(this)
   private readonly handshakes: Handshakes<Simulated>
   /** A hash of all events, by which two runs are compared. */
   readonly trace: Trace
@@ -253,7 +254,7 @@ export class World<Simulated extends SimulatedNode> {
         this.handshakes.connect(other, id)
       }
     })
-    this.endTurn(node, life)
+    this.eventLoop.endTurn(node, life)
   }
 
   /** Returns the ID that a data directory gets if it is created in this incarnation. */
@@ -331,42 +332,7 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Runs an event now if its node is free, and otherwise queues it. Events of an ended incarnation are dropped. */
   deliver(event: NodeEvent<Simulated>): void {
-    const { node, life } = event
-    if (!node.lives(life)) return
-    const isFree = node.busyUntil <= this.schedule.now && node.waiting.length === 0
-    if (isFree) {
-      this.runEvent(event)
-      return
-    }
-
-    // A pause (`stalled`) or a slow process (`turnTime`) counts as a fault once it has delayed an event.
-    if (node.stalled || node.turnTime > 0) this.count(node.stalled ? 'stall' : 'slow')
-
-    node.waiting.push(event)
-    // Only the first event in the queue schedules a wake-up. `runQueuedEvent` schedules the later ones.
-    if (node.waiting.length === 1) this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
-  }
-
-  private runEvent(event: NodeEvent<Simulated>): void {
-    const { node, life, kind, detail } = event
-    const { now } = this.schedule
-
-    if (node.turnTime > 0) node.busyUntil = now + node.turnTime
-    this.trace.event(kind, now, node.number, detail)
-    event.call()
-    this.endTurn(node, life)
-  }
-
-  /** Runs the first queued event of a busy node. The others wait until it has finished. */
-  private runQueuedEvent(node: VirtualNode<Simulated>, life: number): void {
-    if (!node.lives(life)) return
-    // The node may have become busy for longer since this call was scheduled.
-    if (node.busyUntil <= this.schedule.now) {
-      const next = node.waiting.shift()
-      if (next !== undefined) this.runEvent(next)
-    }
-    if (node.waiting.length > 0 && node.lives(life))
-      this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
+    this.eventLoop.deliver(event)
   }
 
   /** Runs `call` as an event on a node. Does nothing if the node is down. */
@@ -382,17 +348,6 @@ export class World<Simulated extends SimulatedNode> {
     node.busyUntil = Math.max(node.busyUntil, node.clock.worldTime)
   }
 
-  /** Ends a turn: flushes the process for as long as it asks for that (`turnAsked`), and then calls `onEvent`. */
-  private endTurn(node: VirtualNode<Simulated>, life: number): void {
-    while (node.turnAsked && node.lives(life)) {
-      // Throws if the process never stops asking.
-      this.schedule.goOn()
-      node.turnAsked = false
-      node.member?.flush()
-    }
-    this.onEvent?.(node)
-  }
-
   // The machine as its process sees it: disk, clock and network
 
   /** Makes the disk's operations take simulated time, and complete only within this incarnation. */
@@ -400,17 +355,20 @@ export class World<Simulated extends SimulatedNode> {
     const { disk } = node
     const { diskTime = defaults.diskTime, syncTime = defaults.syncTime } = this.options
     const { random: stream } = disk.world
+
+    // A slow disk's sync time replaces the usual one, and the time of a bottleneck comes on top of either.
+    const drawSyncTime = (): Milliseconds => {
+      const usualTime = draw(stream, syncTime)
+      const slowTime = disk.faults.syncTime
+      if (slowTime !== undefined) this.count('slowDisk')
+      return (slowTime ?? usualTime) + this.bottlenecks.syncTime(node.id)
+    }
+
     disk.world = {
       random: stream,
       alive: () => node.lives(life),
       schedule: (operation, complete) => {
-        let time = draw(stream, operation === 'sync' ? syncTime : diskTime)
-        if (operation === 'sync' && disk.faults.syncTime !== undefined) {
-          time = disk.faults.syncTime
-          this.count('slowDisk')
-        }
-        if (operation === 'sync') time += this.bottlenecks.syncTime(node.id)
-
+        const time = operation === 'sync' ? drawSyncTime() : draw(stream, diskTime)
         // `worldTime` is the simulated time, plus the time that the node has already spent in the current event.
         const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
@@ -438,6 +396,7 @@ export class World<Simulated extends SimulatedNode> {
       checksum: crc32,
       random: () => random(stream),
       clock: node.clock,
+      // The process asks for a call of its `flush` method at the end of the current event.
       endOfTurn: () => {
         node.turnAsked = node.lives(life)
       },

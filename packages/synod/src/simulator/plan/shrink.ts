@@ -1,7 +1,8 @@
 import { present, type Milliseconds } from '../../core/index.ts'
 import type { Fault } from './faults.ts'
 import type { Plan } from './plan.ts'
-import { frailNodesOf, type Strike } from './strikes.ts'
+import { ShrinkTrials } from './shrink-trials.ts'
+import type { Strike } from './strikes.ts'
 import type { Outcome, Violation } from '../outcome.ts'
 import { simulate } from '../run.ts'
 import type { Subject } from '../subject.ts'
@@ -13,7 +14,6 @@ import {
   selectEvents,
   withEventsMovedEarlier,
   withoutNode,
-  withoutOrphanedNodes,
 } from './plan-edits.ts'
 
 /** Options for `shrink`. */
@@ -68,7 +68,16 @@ export function shrink<Simulated extends SimulatedNode, Node>(
   invariant: string,
   options: ShrinkOptions = {},
 ): Shrunk | undefined {
-  return new Shrinker(subject, invariant, options).shrink(plan)
+  const outcome = simulate(subject, plan, { unjudged: false, beat: options.beat })
+  const { violation } = outcome
+  if (violation?.invariant !== invariant) return undefined
+
+  const original = { plan, outcome: { ...outcome, violation }, runs: 1 }
+  options.progress?.(plan, original.runs)
+
+  const trials = new ShrinkTrials(subject, original, options)
+  new Shrinker(trials).shrink()
+  return { ...trials.best, stoppedEarly: trials.stoppedEarly }
 }
 
 /** The lists of a plan from which single events may be removed. */
@@ -79,37 +88,24 @@ const timedLists = ['operations', 'faults', 'strikes', 'errands'] as const
 /** The most gaps between planned events that one call of `shortenGaps` tries to shorten. */
 const gapsTriedMax = 20
 
-/** The distance between the seeds with which one plan is tried. */
-const seedStride = 1_000_003
-
 /**
- * Keeps the smallest failing plan so far, `best`. Each step proposes changes to it through `tryChange` or `tryPlan`,
- * which simulate the result, and make it the new best plan if it still fails.
+ * Proposes ever smaller plans. Each step changes the best plan so far, and passes the result to `trials`, which makes
+ * it the new best plan if it still fails.
  */
 class Shrinker<Simulated extends SimulatedNode, Node> {
-  private readonly subject: Subject<Simulated, Node>
-  private readonly invariant: string
-  private readonly options: ShrinkOptions
-  private best: Omit<Shrunk, 'stoppedEarly'> | undefined
-  private stoppedEarly = false
-  private runs = 0
+  private readonly trials: ShrinkTrials<Simulated, Node>
 
-  constructor(subject: Subject<Simulated, Node>, invariant: string, options: ShrinkOptions) {
-    this.subject = subject
-    this.invariant = invariant
-    this.options = options
+  constructor(trials: ShrinkTrials<Simulated, Node>) {
+    this.trials = trials
   }
 
-  shrink(plan: Plan): Shrunk | undefined {
-    if (!this.tryPlan(plan)) return undefined
-
+  shrink(): void {
     this.removeAfterFailure()
     this.removeEvents()
     this.removeJitter()
     // Without jitter, more events may have become removable.
     this.removeEvents()
     this.roundEventTimes()
-    return this.best && { ...this.best, stoppedEarly: this.stoppedEarly }
   }
 
   /** Repeats all kinds of removal until a whole round has removed nothing. */
@@ -140,88 +136,40 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   private get size(): number {
-    return this.best === undefined ? Infinity : sizeOf(this.best.plan)
+    return sizeOf(this.plan)
   }
 
+  /** The best plan so far. Every successful trial replaces it. */
   private get plan(): Plan {
-    if (this.best === undefined) throw new TypeError('nothing has failed yet')
-    return this.best.plan
+    return this.trials.best.plan
   }
 
   private shouldStop(): boolean {
-    this.stoppedEarly ||= this.options.enough?.() ?? false
-    return this.stoppedEarly
+    return this.trials.shouldStop()
   }
 
-  /**
-   * Returns whether this plan still violates the invariant. If so, it becomes the best plan.
-   *
-   * Removing an event changes the timing of the others, so a race may now go the other way although the bug is still
-   * within reach. Short runs are cheap, and so are tried with a few more seeds.
-   */
-  private tryPlan(smaller: Plan): boolean {
-    // The first call, when there is no best plan yet, runs the original plan as it is.
-    const plan = this.best === undefined ? smaller : withoutOrphanedNodes(smaller, this.plan)
-    // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. Such a failure would not be a
-    // bug, so a change must not turn a survivable plan into one that is not.
-    if (this.best !== undefined && !this.isSurvivable(plan) && this.isSurvivable(this.plan)) return false
-
-    // `trace.count` is the length of the best run, in simulated steps. The original plan is tried only with its own
-    // seed.
-    const seeds = seedsToTry(this.best?.outcome.trace.count ?? Infinity)
-    for (let attempt = 0; attempt < seeds; attempt++) {
-      if (this.best !== undefined && this.shouldStop()) return false
-      const reseeded = attempt === 0 ? plan : { ...plan, seed: plan.seed + attempt * seedStride }
-      if (this.runAndKeepIfFailing(reseeded)) return true
-    }
-    return false
-  }
-
-  /** Whether the subject tolerates the plan's settings, and the number of disks that lose durable data. */
-  private isSurvivable(plan: Plan): boolean {
-    const { nodes } = plan
-    // In a smaller cluster than it was written for, a protocol may stall without any bug, for example because a lone
-    // node waits for votes.
-    if (this.invariant === 'progress' && nodes.length < Math.min(...this.subject.sizes)) return false
-    if (this.subject.tolerates?.(plan) === false) return false
-    // A frail node is one whose disk loses durable data.
-    return frailNodesOf(plan).length <= this.subject.frail(nodes.length)
-  }
-
-  private runAndKeepIfFailing(plan: Plan): boolean {
-    this.runs++
-    // A run is `judged` if it reaches the final checks. If the best run failed before them, they can be skipped.
-    const unjudged = this.best !== undefined && !this.best.outcome.judged
-    const outcome = simulate(this.subject, plan, { unjudged, beat: this.options.beat })
-
-    const { violation } = outcome
-    if (violation?.invariant !== this.invariant) return false
-    this.best = { plan, outcome: { ...outcome, violation }, runs: this.runs }
-    this.options.progress?.(plan, this.runs)
-    return true
-  }
-
+  /** Returns whether the best plan still fails with this change, which is then kept. */
   private tryChange(change: Partial<Plan>): boolean {
-    return this.tryPlan({ ...this.plan, ...change })
+    return this.trials.tryPlan({ ...this.plan, ...change })
   }
 
   /** Removes everything after the failure. */
   private removeAfterFailure(): void {
-    const { plan } = this
-    const failedAt = this.best?.outcome.violation.at ?? plan.duration
-    if (failedAt < plan.duration) {
+    const { trials } = this
+    const failedAt = trials.best.outcome.violation.at
+    if (failedAt < this.plan.duration) {
       this.tryEndingAt(failedAt)
       return
     }
 
     // The failure came after the planned events, in the liveness check or in a final check. The liveness check reports
     // the invariant `progress`. For any other invariant, try to skip that check, which `patience: 0` does.
-    if (this.invariant === 'progress') return
+    if (trials.invariant === 'progress') return
     this.tryChange({ patience: 0 })
 
     // A final check, such as linearizability, does not say when the run went wrong. So as long as the run gets as far
     // as the final checks (it is `judged`), halve it, down to the subject's time scale, `pace`.
-    while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace) {
+    while (trials.best.outcome.judged && this.plan.duration > trials.subject.pace) {
       const stillFails = this.tryEndingAt(this.plan.duration / 2)
       if (!stillFails) return
     }
@@ -260,10 +208,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   private removeNodes(): void {
     const { nodes } = this.plan
-    for (const removed of addedNodeIds(this.plan).toReversed()) this.tryPlan(withoutNode(this.plan, removed))
+    for (const removed of addedNodeIds(this.plan).toReversed()) this.trials.tryPlan(withoutNode(this.plan, removed))
     for (const removed of nodes.toReversed()) {
       if (this.plan.nodes.length === 1) return
-      this.tryPlan(withoutNode(this.plan, removed))
+      this.trials.tryPlan(withoutNode(this.plan, removed))
     }
   }
 
@@ -308,7 +256,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
    * Shortens long gaps between planned events. A gap is long if it lasts four times the subject's time scale, `pace`.
    */
   private shortenGaps(): void {
-    const { pace } = this.subject
+    const { pace } = this.trials.subject
     // Try the longest gap first, then the second longest of the resulting plan, and so on. This way, a gap that cannot
     // be shortened is not tried again.
     for (let rank = 0; rank < gapsTriedMax && !this.shouldStop(); rank++) {
@@ -316,7 +264,8 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       if (gap === undefined || gap.length < 4 * pace) return
 
       // The gap becomes two paces long.
-      this.tryPlan(withEventsMovedEarlier(this.plan, { after: gap.from, by: Math.floor(gap.length - 2 * pace) }))
+      const by = Math.floor(gap.length - 2 * pace)
+      this.trials.tryPlan(withEventsMovedEarlier(this.plan, { after: gap.from, by }))
     }
   }
 
@@ -329,17 +278,17 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     const { faults } = this.plan
     if (!faults.some(({ type }) => randomTypes.has(type))) return
 
-    const deviations = [...this.plan.deviations, ...(this.best?.outcome.deviations ?? [])]
+    const deviations = [...this.plan.deviations, ...this.trials.best.outcome.deviations]
     // Keep one deviation for each message.
     const byFrame = new Map(deviations.map((deviation) => [`${deviation.link} ${deviation.frame}`, deviation]))
 
-    const before = this.best
+    const before = this.trials.best
     const otherFaults = faults.filter(({ type }) => !randomTypes.has(type))
     if (!this.tryChange({ faults: otherFaults, deviations: [...byFrame.values()] })) return
     for (let parts = 2; parts / 2 < this.plan.deviations.length; parts *= 2) this.removeListParts('deviations', parts)
 
     // The replacement is undone if it has made the plan longer.
-    if (before !== undefined && this.size > sizeOf(before.plan)) this.best = before
+    if (this.size > sizeOf(before.plan)) this.trials.best = before
   }
 
   /** Removes clock skew and timing jitter, which makes the run easier to follow. */
@@ -361,10 +310,4 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       }
     }
   }
-}
-
-/** The fewer steps a run takes to simulate, the more seeds it is tried with. */
-function seedsToTry(steps: number): number {
-  if (steps < 3000) return 8
-  return steps < 16_000 ? 4 : 1
 }

@@ -32,8 +32,8 @@ describe('an unreadable block', () => {
   }
 
   /**
-   * A misdirected write never lands on one of its file's last four writes. The write that filled the whole file is one
-   * of those, so it would have nowhere to land. This makes newer writes, all to the first sector.
+   * Gives a misdirected write a place to land. It never lands on any of the file's last four writes, and one of those
+   * has filled the whole file. After five more writes to the first sector, every other sector is a possible target.
    */
   function displaceRecentWrites(disk: VirtualDisk): void {
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
@@ -87,8 +87,8 @@ describe('an unreadable block', () => {
     const { read, disk } = withBadBlock({ wasRead: true })
     const writePart = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
     expect(writePart()).toMatchObject({ code: 'io' })
-    // `hasRefusedMissed` tells the simulator that a write has failed although the process had tried to repair the
-    // block. So far the process has not tried.
+    // `hasRefusedMissed` excuses a process for stopping: a write has failed on a block whose repair was misdirected,
+    // which the process could not know. This first failure is not excused, because there was no attempt at a repair.
     expect(disk.hasRefusedMissed).toBe(false)
 
     // The repair, a full overwrite, is misdirected.

@@ -2,6 +2,7 @@ import { choose, DiskError, present, type Disk } from '../../core/index.ts'
 import { Copies } from '../copies.ts'
 import { destructiveFaults, type FaultName } from '../plan/faults.ts'
 import type { DiskFaults, DiskOperation, DiskWorld } from './disk-conditions.ts'
+import { VirtualDirectory } from './virtual-directory.ts'
 import {
   blockBytes,
   durableInode,
@@ -39,12 +40,6 @@ import {
  */
 const recentWrites = 4
 
-/** A change to the directory. It is durable only after `syncDirectory`. */
-type NameChange =
-  | { readonly type: 'link'; readonly name: string; readonly inode: Inode }
-  | { readonly type: 'rename'; readonly from: string; readonly to: string }
-  | { readonly type: 'remove'; readonly name: string }
-
 /**
  * An in-memory disk that loses or tears unsynced writes at a power failure. Each sector then holds its synced contents,
  * or the result of any later write. Only a prefix of the directory changes since the last `syncDirectory` survives.
@@ -79,12 +74,7 @@ export class VirtualDisk implements Disk {
    * and is cleared when an allocation succeeds, or the journal reuses an old segment instead.
    */
   shortage: DiskError | undefined
-  /** The directory as the process sees it. */
-  private names = new Map<string, Inode>()
-  /** The directory as it is sure to survive a power failure. */
-  private syncedNames = new Map<string, Inode>()
-  /** The changes that lead from `syncedNames` to `names`, oldest first. */
-  private unsyncedChanges: NameChange[] = []
+  private readonly directory = new VirtualDirectory()
   /** Copies the bytes of each write, because the caller may reuse its buffer. */
   private readonly copies = new Copies()
   private readonly notFoundErrors = new Map<string, DiskError>()
@@ -94,6 +84,11 @@ export class VirtualDisk implements Disk {
   constructor(world: DiskWorld, faults: DiskFaults = {}) {
     this.world = world
     this.faults = faults
+  }
+
+  /** The files that the process sees, by name. */
+  private get names(): ReadonlyMap<string, Inode> {
+    return this.directory.files
   }
 
   list(done: (outcome: readonly string[] | DiskError) => void): void {
@@ -135,7 +130,7 @@ export class VirtualDisk implements Disk {
       }
       if (!this.tryOpen(inode)) return done(noDescriptor('allocate', name))
 
-      this.link(name, inode)
+      this.directory.change({ type: 'link', name, inode })
       this.shortage = undefined
       this.world.happened('allocate')
       done(undefined)
@@ -156,7 +151,7 @@ export class VirtualDisk implements Disk {
     const isNew = inode === undefined
     inode ??= durableInode(new Uint8Array(0))
     if (!this.tryOpen(inode)) return noDescriptor('write', name)
-    if (isNew) this.link(name, inode)
+    if (isNew) this.directory.change({ type: 'link', name, inode })
 
     const copy = this.copies.of(bytes)
     const actualOffset = this.chooseOffset(name, inode, offset, bytes.length)
@@ -231,18 +226,7 @@ export class VirtualDisk implements Disk {
         return done(new DiskError('io', `sync ${name}: input/output error`))
       }
 
-      if (this.faults.ignoresSync?.(name) !== true) {
-        // Make the writes up to `last` durable. If another sync has done so meanwhile, `last` is no longer in the list,
-        // and the count is 0.
-        const count = last === undefined ? 0 : inode.writes.lastIndexOf(last) + 1
-        for (let i = 0; i < count; i++) {
-          const write = inode.writes[i]
-          if (write !== undefined) inode.synced = patch(inode.synced, write.offset, write.bytes)
-        }
-        if (count === inode.writes.length) inode.writes = []
-        else inode.writes.splice(0, count)
-      }
-
+      if (this.faults.ignoresSync?.(name) !== true) makeDurable(inode, last)
       if (misdirected !== undefined) misdirected.saved = true
       this.world.happened('sync')
       done(undefined)
@@ -252,7 +236,7 @@ export class VirtualDisk implements Disk {
   rename(from: string, to: string, done: (error: DiskError | undefined) => void): void {
     this.world.schedule('rename', () => {
       if (!this.names.has(from)) return done(this.notFound('rename', from))
-      this.changeDirectory({ type: 'rename', from, to })
+      this.directory.change({ type: 'rename', from, to })
       // A journal reuses an old segment by renaming it, and then needs no new space.
       if (kindOf(to) === 'journal') this.shortage = undefined
       this.world.happened('rename')
@@ -263,7 +247,7 @@ export class VirtualDisk implements Disk {
   remove(name: string, done: (error: DiskError | undefined) => void): void {
     this.world.schedule('remove', () => {
       if (!this.names.has(name)) return done(this.notFound('remove', name))
-      this.changeDirectory({ type: 'remove', name })
+      this.directory.change({ type: 'remove', name })
       this.world.happened('remove')
       done(undefined)
     })
@@ -271,9 +255,9 @@ export class VirtualDisk implements Disk {
 
   syncDirectory(done: (error: DiskError | undefined) => void): void {
     // As with a file, the sync covers only the changes that were made before it began.
-    const count = this.unsyncedChanges.length
+    const count = this.directory.unsyncedCount
     this.world.schedule('sync-directory', () => {
-      for (const change of this.unsyncedChanges.splice(0, count)) applyChange(this.syncedNames, change)
+      this.directory.sync(count)
       this.world.happened('sync-directory')
       done(undefined)
     })
@@ -291,14 +275,11 @@ export class VirtualDisk implements Disk {
       return rule === 'kept' ? count : 0
     }
 
-    // First the directory. The changes that remain in the list after the survivors are taken out are lost.
-    const survivorCount = countSurvivors(unsynced?.names, this.unsyncedChanges.length)
-    const survivingChanges = this.unsyncedChanges.splice(0, survivorCount)
-    for (const change of survivingChanges) applyChange(this.syncedNames, change)
-    if (this.unsyncedChanges.length > 0) this.suffer('lostWrite')
-    this.unsyncedChanges = []
-
-    this.names = new Map(this.syncedNames)
+    // First the directory: its oldest changes may have reached the disk, and the others are lost.
+    const { directory } = this
+    directory.sync(countSurvivors(unsynced?.names, directory.unsyncedCount))
+    if (directory.unsyncedCount > 0) this.suffer('lostWrite')
+    directory.loseUnsynced()
 
     // Then the contents of each file.
     for (const inode of new Set(this.names.values())) {
@@ -313,9 +294,7 @@ export class VirtualDisk implements Disk {
   /** Loses everything, as if the disk had been replaced. */
   wipe(): void {
     this.suffer('wipe')
-    this.names = new Map()
-    this.syncedNames = new Map()
-    this.unsyncedChanges = []
+    this.directory.replace(new Map())
     this.unwitnessed = undefined
   }
 
@@ -323,7 +302,7 @@ export class VirtualDisk implements Disk {
   truncate(name: string, length: number | undefined): void {
     const inode = present(this.names.get(name), 'the file to truncate exists')
     this.suffer('truncation')
-    if (length === undefined) this.changeDirectory({ type: 'remove', name })
+    if (length === undefined) this.directory.change({ type: 'remove', name })
     else Object.assign(inode, durableInode(inode.bytes.subarray(0, length)))
   }
 
@@ -335,9 +314,7 @@ export class VirtualDisk implements Disk {
   /** @internal Replaces all files with those of an earlier copy. No process may be running. */
   revert(copy: ReadonlyMap<string, Uint8Array>): void {
     this.suffer('revert')
-    this.names = new Map([...copy].map(([name, bytes]) => [name, durableInode(bytes)]))
-    this.syncedNames = new Map(this.names)
-    this.unsyncedChanges = []
+    this.directory.replace(new Map([...copy].map(([name, bytes]) => [name, durableInode(bytes)])))
   }
 
   /** Silently inverts `length` bytes of durable data. Throws if the file does not exist. */
@@ -462,25 +439,19 @@ export class VirtualDisk implements Disk {
     for (const inode of this.names.values()) totalBytes += inode.bytes.length
     return totalBytes <= capacity
   }
-
-  private link(name: string, inode: Inode): void {
-    this.changeDirectory({ type: 'link', name, inode })
-  }
-
-  private changeDirectory(change: NameChange): void {
-    this.unsyncedChanges.push(change)
-    applyChange(this.names, change)
-  }
 }
 
-function applyChange(names: Map<string, Inode>, change: NameChange): void {
-  if (change.type === 'link') names.set(change.name, change.inode)
-  else if (change.type === 'remove') names.delete(change.name)
-  else {
-    const inode = names.get(change.from)
-    names.delete(change.from)
-    if (inode !== undefined) names.set(change.to, inode)
+/** Makes a file's unsynced writes durable, up to and including `last`. */
+function makeDurable(inode: Inode, last: Write | undefined): void {
+  // If another sync has made `last` durable meanwhile, it is no longer in the list, and the count is 0.
+  const count = last === undefined ? 0 : inode.writes.lastIndexOf(last) + 1
+  for (let i = 0; i < count; i++) {
+    const write = inode.writes[i]
+    if (write !== undefined) inode.synced = patch(inode.synced, write.offset, write.bytes)
   }
+
+  if (count === inode.writes.length) inode.writes = []
+  else inode.writes.splice(0, count)
 }
 
 /** Returns the part of a file's name before the dash, such as `journal` for all of the journal's segments. */

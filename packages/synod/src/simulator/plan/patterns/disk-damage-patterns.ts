@@ -49,24 +49,30 @@ export const forgottenVote: Pattern = (generator) => [generator.election(), ...v
 
 /** The frail member forgets entries that only the leader shares with it. */
 export const forgottenEntries: Pattern = (generator) => [
+  // The leader's new entries reach only the frail member.
   { type: 'partition', group: ['leader'], direction: 'out', except: 'frail', resets: false, for: generator.long() },
   generator.requests('leader'),
+  // The frail member stores them, and loses them again.
   { on: 'stored', of: 'frail', after: generator.instant(), ...generator.truncation() },
+  // A fault hits the leader, which now has the only copy. An event that is listed twice is twice as likely.
   { on: pick<Moment>(generator.stream, ['repairBegan', 'repaired', 'repaired']), ...generator.fault('firstLeader') },
 ]
 
 /** The frail member is damaged at any moment, and the repair is disturbed. */
 export const duringRepair: Pattern = (generator) => {
   const { stream } = generator
-  const damage: Step[] = chance(stream, 0.5)
-    ? [generator.election(), { on: pick<Moment>(stream, ['vote', 'elected']), ...generator.truncation() }]
-    : [
-        generator.requests('frail'),
-        { on: pick<Moment>(stream, ['decided', 'acknowledged']), ...generator.truncation() },
-      ]
+  const damageInElection = (): Step[] => [
+    generator.election(),
+    { on: pick<Moment>(stream, ['vote', 'elected']), ...generator.truncation() },
+  ]
+  const damageInWrites = (): Step[] => [
+    generator.requests('frail'),
+    { on: pick<Moment>(stream, ['decided', 'acknowledged']), ...generator.truncation() },
+  ]
 
-  const again: Step[] = chance(stream, 0.3) ? [{ after: generator.brief(), ...generator.truncation() }] : []
-  return [...damage, ...faultsAt(generator, ['repairBegan', 'repaired']), ...again]
+  const damage = chance(stream, 0.5) ? damageInElection() : damageInWrites()
+  const secondDamage: Step[] = chance(stream, 0.3) ? [{ after: generator.brief(), ...generator.truncation() }] : []
+  return [...damage, ...faultsAt(generator, ['repairBegan', 'repaired']), ...secondDamage]
 }
 
 /**
