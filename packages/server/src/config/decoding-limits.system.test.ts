@@ -12,6 +12,9 @@ import { rpcAt } from '../etcd/rpcs.ts'
 
 // Goal: decoders stop at a limit, before a request fills the heap. Method: each request that is too long has a
 // malformed end, which a decoder would report if it got that far. In JSON, that end is a `!`.
+//
+// The limits are on the operations in one list of a transaction (`--max-txn-ops`), on the length of any other list, and
+// on the total number of operations or JSON values in a request. The totals normally depend on the size of the heap.
 
 const txnPath = '/etcdserverpb.KV/Txn'
 /** A list may have 1024 elements, and a message as many fields. */
@@ -67,9 +70,13 @@ test('long lists are rejected over gRPC, in calls and in streams', async () => {
   const noBytesInField1 = '0a00'
   const repeated = (field: string): Buffer => Buffer.from(field.repeat(tooMany), 'hex')
   const tooLong = [
+    // Too many unknown fields.
     [txnPath, repeated(zeroInField4)],
+    // 100 outer and 100 inner operations exceed the default --max-txn-ops of 128.
     [txnPath, nested(100, 100)],
+    // Too many peer URLs.
     ['/etcdserverpb.Cluster/MemberAdd', repeated(noBytesInField1)],
+    // The key, which is a single field, is given too often.
     ['/etcdserverpb.KV/Put', repeated(noBytesInField1)],
     ['/etcdserverpb.Watch/Watch', encode('WatchRequest', { createRequest: { filters: times(tooMany, 1) } })],
   ] as const

@@ -18,7 +18,16 @@ type Environment = Readonly<Record<string, string | undefined>>
 export function checkEnvironment(environment: Environment, root: Command): void {
   const options = optionsOf(root)
   refuseUnknownVariables(environment, options)
-  for (const option of options) detachUnusedVariable(option, environment)
+
+  // commander sets an option whenever the variable named in `option.envVar` exists, whatever its value. Where that would
+  // be wrong, make the option forget its variable.
+  for (const option of options) {
+    const name = option.envVar
+    if (name === undefined) continue
+
+    const value = environment[name]
+    if (value !== undefined && !maySet(option, name, value)) delete option.envVar
+  }
 }
 
 /**
@@ -39,33 +48,21 @@ function refuseUnknownVariables(environment: Environment, options: readonly Opti
   }
 }
 
-/**
- * commander sets an option whenever the variable named in `option.envVar` exists, whatever its value. Where that would
- * be wrong, this deletes `envVar`.
- */
-function detachUnusedVariable(option: Option, environment: Environment): void {
-  const { envVar, negate } = option
-  const value = envVar === undefined ? undefined : environment[envVar]
-  if (envVar === undefined || value === undefined) return
-
+/** Whether a variable with this value may set the option. Throws a `UsageError` for an invalid boolean. */
+function maySet(option: Option, name: string, value: string): boolean {
   // As in etcd, an empty variable sets nothing.
-  if (value === '') {
-    delete option.envVar
-    return
-  }
+  if (value === '') return false
 
-  // Neither does a variable that Kubernetes has set, and that only happens to have the name of one of ours.
-  if (isServiceLink(envVar, value)) delete option.envVar
-
-  // The rest concerns only boolean flags.
-  if (takesValue(option)) return
+  const isMeantForSynod = !isServiceLink(name, value)
+  if (takesValue(option)) return isMeantForSynod
 
   const isOn = yesOrNo(value)
-  if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
+  if (isOn === undefined) throw new UsageError(`${name} is ${JSON.stringify(value)}: expected true or false`)
 
-  // A boolean has two options that read the same variable: `--flag`, and `--no-flag`, for which `negate` is true. Keep
-  // only the one that agrees with the value: detach `--no-flag` if the value is true, and `--flag` if it is false.
-  if (isOn === negate) delete option.envVar
+  // A boolean has two options that read the same variable. A true value may only set `--flag`, and a false value may
+  // only set `--no-flag`, which commander marks with `negate`.
+  const agreesWithValue = isOn ? !option.negate : option.negate
+  return isMeantForSynod && agreesWithValue
 }
 
 /**

@@ -1,14 +1,12 @@
 import { faultModels } from 'synod/internal/assembly/names'
-import { assert } from 'synod/internal/core'
 import { UsageError } from '../base/exit.ts'
 import { identify, peerUrlsOf, type FirstMember } from '../base/identity.ts'
-import { isWildcard, parseAddress, parseAddresses, type Address } from './addresses.ts'
+import { parseAddress, type Address } from './addresses.ts'
+import { memberWithAddresses, parseInitialCluster, peerAddressesIn, type PeerAddresses } from './peer-urls.ts'
 import type { ServerConfig } from './server-config.ts'
 import type { SettingChecks } from './setting-lines.ts'
 import { signersIn, type SigningOptions } from './signers.ts'
 import type { StartOptions } from './start-settings.ts'
-import type { TlsSettings } from './tls/tls-settings.ts'
-import { checkPeerTls } from './url-security.ts'
 
 // Reads `--initial-cluster` and the peer URLs. They determine the IDs of the cluster and of its initial members, and
 // which of them this member is.
@@ -20,30 +18,18 @@ export type InitialMemberOptions = Pick<
 > &
   Pick<SigningOptions, 'signersFile'>
 
-/** The peer addresses of one member. There is at least one. */
-type PeerAddresses = readonly [Address, ...Address[]]
-/** An initial member as the flags describe it, before its ID has been derived. */
-type UnidentifiedMember = Omit<FirstMember, 'id' | 'node'>
-
 /**
  * Works out the cluster, this member's entry in it, and the addresses on which this member listens for its peers.
  * Errors that leave a usable result are collected in `checks`, so that one start reports as many as possible.
- *
- * `peerPort` is what came of the peer port's TLS flags. Its `tls` is undefined if the port has no certificate. If those
- * flags had an error, `peerPort` itself is undefined, and the check that depends on them is skipped.
  */
 export function resolvePeers(
   options: StartOptions,
-  peerPort: { readonly tls: TlsSettings | undefined } | undefined,
-  warnings: string[],
   checks: SettingChecks,
 ): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self' | 'hasDefaultPeerUrl'> {
   const { cluster, self, advertised } = resolveCluster(options)
   checks.run(() => checkAdvertisedUrls(advertised, self))
 
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
-  if (peerPort !== undefined) checks.run(() => checkPeerTls(options, peerPort.tls, listening, cluster, self, warnings))
-
   const [peerAddress, ...otherPeerAddresses] = listening
   const hasDefaultPeerUrl = advertised === undefined && options.initialCluster === undefined
   return { peerAddress, otherPeerAddresses, cluster, self, hasDefaultPeerUrl }
@@ -117,64 +103,10 @@ function checkAdvertisedUrls(advertised: PeerAddresses | undefined, self: FirstM
   )
 }
 
-/** Parses one member's peer URLs, which must differ from each other and have the same scheme. */
-function peerAddressesIn(text: string, flag: string): PeerAddresses {
-  const [first, ...others] = parseAddresses(text, flag)
-  assert(first !== undefined, 'a list has at least one address')
-  mustBeDistinct([first, ...others], flag)
-
-  if (others.every(({ secure }) => secure === first.secure)) return [first, ...others]
-  throw new UsageError(`${flag}: ${text}: the peer URLs of one member must use the same scheme`)
-}
-
-function mustBeDistinct(addresses: readonly Pick<Address, 'url'>[], flag: string): void {
-  const seen = new Set<string>()
-  for (const { url } of addresses) {
-    if (seen.has(url)) throw new UsageError(`${flag}: ${url} appears twice`)
-    seen.add(url)
-  }
-}
-
-/** Sorts the URLs, so that members which list them in different orders compute the same IDs and membership. */
-function memberWithAddresses(name: string, addresses: PeerAddresses): UnidentifiedMember {
-  const [peerUrl = '', ...otherPeerUrls] = addresses.map(({ url }) => url).toSorted()
-  return otherPeerUrls.length === 0 ? { name, peerUrl } : { name, peerUrl, otherPeerUrls }
-}
-
-/** Parses `a=http://host:2380,b=…`. A member with several peer URLs is named once for each. */
-function parseInitialCluster(text: string): UnidentifiedMember[] {
-  const pairs = text.split(',').map((part) => {
-    const equals = part.indexOf('=')
-    const hasName = equals > 0
-    const urlText = part.slice(equals + 1).trim()
-    if (!hasName || urlText === '')
-      throw new UsageError(
-        `--initial-cluster: ${JSON.stringify(part)}: expected name=http://host:port or name=https://host:port, separated by commas`,
-      )
-
-    const address = parseAddress(urlText, '--initial-cluster')
-    checkReachable(address, '--initial-cluster')
-    return { name: part.slice(0, equals).trim(), url: address.url }
-  })
-
-  mustBeDistinct(pairs, '--initial-cluster')
-  const names = new Set(pairs.map(({ name }) => name))
-  return [...names].map((name) => {
-    const urls = pairs.filter((pair) => pair.name === name).map(({ url }) => url)
-    return memberWithAddresses(name, peerAddressesIn(urls.join(), '--initial-cluster'))
-  })
-}
-
 /** Checks a member's name, which is used in `--initial-cluster` and, with a suffix, as a file name. */
 export function checkName(name: string, flag: string): void {
   if (/^[^\s=,/\\]{1,200}$/.test(name) && !name.startsWith('.')) return
   throw new UsageError(
     `${flag}: ${JSON.stringify(name)}: expected 1 to 200 characters without spaces, =, commas or slashes, not beginning with a dot`,
   )
-}
-
-/** Checks an address to which the other members connect. */
-export function checkReachable(address: Address, flag: string): void {
-  if (address.port !== 0 && !isWildcard(address)) return
-  throw new UsageError(`${flag}: ${address.url}: expected an address and port that the other members can connect to`)
 }

@@ -9,7 +9,7 @@ import { peerAddressesOf, type ServerConfig } from './server-config.ts'
 import type { SettingChecks } from './setting-lines.ts'
 import type { StartOptions } from './start-settings.ts'
 import { autoTlsOf, clientTls, peerTls } from './tls/resolve-tls.ts'
-import { checkSchemesMatchTls } from './url-security.ts'
+import { checkPeerTls, checkSchemesMatchTls } from './url-security.ts'
 
 // Resolves the addresses of the client, peer and metrics ports with their TLS settings, and checks that they fit
 // together. If a check throws, `checks.run` records the error and returns undefined, so that one start reports all
@@ -27,7 +27,11 @@ export function resolveNetwork(options: StartOptions, checks: SettingChecks, war
   const peerPort = checks.run(() => ({ tls: peerTls(options, checks) }))
   const autoTls = autoTlsOf(options, checks, warnings)
   const clients = checks.run(() => resolveClients(options, warnings))
-  const peers = checks.run(() => resolvePeers(options, peerPort, warnings, checks))
+  const peers = checks.run(() => resolvePeers(options, checks))
+  if (peerPort !== undefined && peers !== undefined)
+    checks.run(() => checkPeerTls(options, peerPort.tls, peers, warnings))
+
+  // The remaining checks compare the ports with each other, so they need all of the results.
   if (clientPort === undefined || peerPort === undefined || clients === undefined || peers === undefined)
     return undefined
 

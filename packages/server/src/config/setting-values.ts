@@ -2,7 +2,7 @@ import type { Option } from 'commander'
 import { InvalidArgumentError } from 'commander'
 import { isScalar, isSeq } from 'yaml'
 import type { Node } from 'yaml'
-import { refusalOfEtcdFlag } from './etcd/apply-etcd-flags.ts'
+import { refusalOfEtcdFlag } from './etcd/etcd-flag-values.ts'
 import { UsageError } from '../base/exit.ts'
 import { takesValue, yesOrNo } from './options.ts'
 

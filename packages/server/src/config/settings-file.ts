@@ -1,47 +1,24 @@
 import type { Command, Option } from 'commander'
 import { InvalidArgumentError } from 'commander'
-import { isAlias, isMap, LineCounter, parseDocument } from 'yaml'
-import type { Document, Node, YAMLMap } from 'yaml'
-import { ownFlagOf } from './etcd/apply-etcd-flags.ts'
+import { isMap, LineCounter, parseDocument } from 'yaml'
+import type { Document } from 'yaml'
+import { ownFlagOf } from './etcd/etcd-flag-values.ts'
 import { UsageError } from '../base/exit.ts'
 import { parseAddresses, parseClientAddresses } from './addresses.ts'
 import { startSettings } from './start-settings.ts'
 import type { SettingFault } from './setting-lines.ts'
 import { closest } from '../base/suggestions.ts'
-import { describeCharacter, isNothing, keyTextOf, offsetOf, valueOf, valueTextOf } from './setting-values.ts'
+import { visitSettings, type SettingKey, type ValueNode } from './setting-keys.ts'
+import { describeCharacter, valueOf, valueTextOf } from './setting-values.ts'
 
-// Reads the keys of a configuration file, including those in etcd's sections, into values for the options of commander,
-// our command-line parser. config-file.ts then applies the values.
-
-/**
- * In etcd's configuration files, the TLS settings are nested in two sections. For each section, this converts a key to
- * the name of its flag. For example, `cert-file` in `peer-transport-security` sets `--peer-cert-file`.
- */
-const tlsSections: Readonly<Record<string, (key: string) => string>> = {
-  'client-transport-security': (key) => (key.startsWith('allowed-') ? `client-cert-${key}` : key),
-  'peer-transport-security': (key) => (key.startsWith('allowed-') ? `peer-cert-${key}` : `peer-${key}`),
-}
-
-/** Whether a TLS section may contain this key. The keys of other settings, such as `name`, are errors there. */
-function isTlsKey(key: string): boolean {
-  return /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/.test(key) || key.startsWith('allowed-')
-}
+// Reads a configuration file into values for the options of commander, our command-line parser. config-file.ts then
+// applies the values.
 
 /** The candidates to suggest for an unknown key. */
 const settingNames = startSettings.flatMap(({ flag, hidden }) => (hidden === true ? [] : [flag.slice('--'.length)]))
 
 /** Flags that a configuration file cannot set. */
 const neverInFiles: ReadonlySet<string> = new Set(['config-file', 'help'])
-
-/** A key in the file that is meant to set a flag. */
-interface SettingKey {
-  /** The name of that flag without the dashes, such as `peer-cert-file`. */
-  readonly flagName: string
-  /** How error messages refer to the key, such as `peer-transport-security.cert-file`. */
-  readonly label: string
-  /** Where the key begins in the file's text. */
-  readonly offset: number
-}
 
 /** Parses a configuration file into values for a command's options, and collects every error with its line. */
 export class SettingsFile {
@@ -86,84 +63,19 @@ export class SettingsFile {
     }
 
     if (!this.isValidYaml || contents === null) return
-    if (isMap(contents)) this.readTopLevel(contents)
-    else this.addFault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
-  }
-
-  /** Reads the top level of the file: settings, and the sections in which etcd groups some of them. */
-  private readTopLevel(map: YAMLMap): void {
-    for (const item of map.items) {
-      const offset = offsetOf(item.key)
-      const key = keyTextOf(item.key)
-      const node = this.resolveAlias(item.value)
-
-      if (Object.hasOwn(tlsSections, key)) this.readTlsSection(key, node, offset)
-      else if (key === 'socket-options') this.readSocketOptions(node, offset)
-      else if (key === 'discovery-config') this.readDiscovery(node)
-      else this.readSetting({ flagName: key, label: key, offset }, node)
-    }
-  }
-
-  /** If the value is a YAML alias (`*name`), returns the node that it refers to. */
-  private resolveAlias(value: unknown): Node | null | undefined {
-    return isAlias(value) ? value.resolve(this.document) : (value as Node | null)
-  }
-
-  private readTlsSection(section: string, node: Node | null | undefined, offset: number): void {
-    if (isNothing(node)) return
-    if (!isMap(node)) {
-      this.addFault(offset, `${section}: expected one setting per line, such as cert-file: server.crt`)
+    if (!isMap(contents)) {
+      this.addFault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
       return
     }
 
-    for (const item of node.items) {
-      const key = keyTextOf(item.key)
-      const label = `${section}.${key}`
-      if (isTlsKey(key)) {
-        const flagName = tlsSections[section]?.(key) ?? key
-        this.readSetting({ flagName, label, offset: offsetOf(item.key) }, this.resolveAlias(item.value))
-      } else {
-        const expected = 'cert-file, key-file, trusted-ca-file or client-cert-auth'
-        this.addFault(offsetOf(item.key), `${label} is unknown: expected ${expected}`)
-      }
-    }
-  }
-
-  /** In etcd's section `socket-options`, a key such as `reuse-port` sets the flag `--socket-reuse-port`. */
-  private readSocketOptions(node: Node | null | undefined, offset: number): void {
-    if (isNothing(node)) return
-    if (!isMap<Node, Node | null>(node)) {
-      this.addFault(offset, 'socket-options: expected one setting per line, such as reuse-port: true')
-      return
-    }
-
-    for (const item of node.items) {
-      const key = String(item.key)
-      const label = `socket-options.${key}`
-      this.readSetting({ flagName: `socket-${key}`, label, offset: offsetOf(item.key) }, item.value)
-    }
-  }
-
-  /**
-   * Searches etcd's section `discovery-config`, at any depth, for the two keys that turn discovery on: `token` and
-   * `endpoints`. The other keys are skipped: without those two, they have no effect in etcd either.
-   */
-  private readDiscovery(node: Node | null | undefined): void {
-    if (!isMap<Node, Node | null>(node)) return
-
-    for (const item of node.items) {
-      const key = String(item.key)
-      if (key === 'token' || key === 'endpoints') {
-        const label = `discovery-config.${key}`
-        this.readSetting({ flagName: `discovery-${key}`, label, offset: offsetOf(item.key) }, item.value)
-      } else {
-        this.readDiscovery(item.value)
-      }
-    }
+    visitSettings(this.document, contents, {
+      onSetting: (key, node) => this.readSetting(key, node),
+      onFault: (offset, problem) => this.addFault(offset, problem),
+    })
   }
 
   /** Records the value of one key, or what is wrong with it. */
-  private readSetting(key: SettingKey, node: Node | null | undefined): void {
+  private readSetting(key: SettingKey, node: ValueNode): void {
     const { flagName, label, offset } = key
     const option = this.options.get(flagName)
     if (option === undefined) {

@@ -54,23 +54,30 @@ test.each([
 
 // The settings derive the IDs of the cluster and its members from their addresses, while the data directory has the IDs
 // from the first start. The two differ if members have moved to other addresses since.
-test('after a move, a configured key does not count for the member that had the address before', () => {
-  const signing = resolveSigners(
-    { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) },
-    cluster,
-  )
-  const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
-  /** The members whose keys a process knows, if it has the settings of m2 and these IDs in its data directory. */
-  const knownWith = (stored: { cluster: string; self: string }): string[] =>
-    Object.keys(keysOf(signing, { cluster, self }, { ...stored, introducers: {} }).publicKeys)
+describe('a member with the settings of m2', () => {
+  /** The IDs of the members whose public keys this member uses, if its data directory has these IDs. */
+  function membersWithKeys(stored: { cluster: string; self: string }): string[] {
+    const files = { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) }
+    const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
+    const { publicKeys } = keysOf(resolveSigners(files, cluster), { cluster, self }, { ...stored, introducers: {} })
+    return Object.keys(publicKeys)
+  }
 
-  // Without a move, all configured keys count.
-  expect(knownWith({ cluster: cluster.text, self: idOf('m2') })).toHaveLength(4)
-  // After a move, the stored cluster ID differs, and this member's real ID is the one that the settings now give to m1.
-  // Only the member's own key counts, under that real ID.
-  expect(knownWith({ cluster: '0123456789abcdef', self: idOf('m1') })).toEqual([idOf('m1')])
-  // Without a move, the ID of m1 means that the directory belongs to another member, and it is refused.
-  expect(() => knownWith({ cluster: cluster.text, self: idOf('m1') })).toThrow(/is not the key that/)
+  test('uses all configured keys if no member has moved', () => {
+    expect(membersWithKeys({ cluster: cluster.text, self: idOf('m2') })).toHaveLength(4)
+  })
+
+  test("refuses m1's data directory if no member has moved", () => {
+    expect(() => membersWithKeys({ cluster: cluster.text, self: idOf('m1') })).toThrow(/is not the key that/)
+  })
+
+  test('uses only its own key after a move, because the configured IDs may belong to other members', () => {
+    // m2 first started at the address that m1 has now. So its real ID is the one that the settings give to m1.
+    const realId = idOf('m1')
+    const clusterIdBeforeMove = '0123456789abcdef'
+
+    expect(membersWithKeys({ cluster: clusterIdBeforeMove, self: realId })).toEqual([realId])
+  })
 })
 
 test('mistakes in a signers file are reported with their line', () => {

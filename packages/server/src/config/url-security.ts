@@ -5,8 +5,9 @@
 import { faultModels } from 'synod/internal/assembly/names'
 import { isLoopback, parseAddress, type Address } from './addresses.ts'
 import { UsageError } from '../base/exit.ts'
-import { peerUrlsOf, type ClusterIdentity, type FirstMember } from '../base/identity.ts'
+import { peerUrlsOf, type FirstMember } from '../base/identity.ts'
 import { isYes } from './options.ts'
+import { peerAddressesOf, type ServerConfig } from './server-config.ts'
 import type { StartOptions } from './start-settings.ts'
 import type { TlsSettings } from './tls/tls-settings.ts'
 
@@ -42,12 +43,11 @@ export function checkSchemesMatchTls(tls: TlsSettings | undefined, addresses: re
 export function checkPeerTls(
   options: StartOptions,
   tls: TlsSettings | undefined,
-  listenAddresses: readonly [Address, ...Address[]],
-  cluster: ClusterIdentity,
-  self: FirstMember,
+  peers: Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self'>,
   warnings: string[],
 ): void {
-  const [mainAddress] = listenAddresses
+  const { peerAddress: mainAddress, cluster, self } = peers
+  const listenAddresses = peerAddressesOf(peers)
   checkAdvertisedScheme(options, mainAddress, self)
 
   const clusterAddresses = cluster.members.flatMap(peerUrlsOf).map((url) => parseAddress(url, '--initial-cluster'))
@@ -66,18 +66,16 @@ export function checkPeerTls(
     checkOwnUrlUsesCertificate(tls, mainAddress)
   }
 
-  for (const address of listenAddresses.filter(isExposedPlaintext)) {
+  const refuseOrWarn = (direction: Direction, address: Address): void => {
     if (!allowsInsecure) throw exposedPlaintextError(address)
-    warnings.push(plaintextWarning('peers connect to', address))
+    warnings.push(plaintextWarning(direction, address))
   }
+  for (const address of listenAddresses.filter(isExposedPlaintext)) refuseOrWarn('peers connect to', address)
 
   // A member that has a certificate is meant to use TLS, so its connections to the other members are checked as well.
   if (tls === undefined) return
-  const otherMembersAddresses = clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
-  for (const address of otherMembersAddresses.filter(isExposedPlaintext)) {
-    if (!allowsInsecure) throw exposedPlaintextError(address)
-    warnings.push(plaintextWarning('this member connects to', address))
-  }
+  const otherMembers = clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
+  for (const address of otherMembers.filter(isExposedPlaintext)) refuseOrWarn('this member connects to', address)
 }
 
 /**
@@ -141,6 +139,8 @@ function exposedPlaintextError({ url }: Address): UsageError {
   )
 }
 
-function plaintextWarning(direction: 'peers connect to' | 'this member connects to', { url }: Address): string {
+type Direction = 'peers connect to' | 'this member connects to'
+
+function plaintextWarning(direction: Direction, { url }: Address): string {
   return `${direction} ${url} in plaintext (--insecure-peers): any process that reaches it can take control of the cluster`
 }

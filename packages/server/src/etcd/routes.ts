@@ -2,6 +2,7 @@ import { Code, type Route, type Streaming, type StreamHandler, type Unary } from
 import { errors } from 'synod/internal/store'
 import { TooDeep, TooMany, WireError } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
+import { admit } from './auth/admission.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
 import { outcomeTrailersOf, overloadRefusal, refuse, refuseTooMany } from './failures.ts'
 import { noLeader, notForLearners, serverStopped } from './statuses.ts'
@@ -38,7 +39,7 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
     unary: (call, message) => {
       const refusal = whyNotServed(etcd, call, servedBy)
       if (refusal !== undefined) refuse(call, refusal)
-      else etcd.access.admit(call, message, admission, handle)
+      else admit(etcd, call, message, admission, handle)
     },
     // If the gRPC server fails the call itself, these trailers tell the client whether a write may have been applied.
     trailers: (reachedHandler) => outcomeTrailersOf(kind, reachedHandler),
@@ -60,9 +61,11 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // This must come after the constructor, which may start a linearizable read, as `catchUpIfRefused` may. Without a
-    // quorum, both reads fail, in the order in which they began. The handler's failure ends the stream. That has to
-    // happen before the other failure resumes the stream, and lets its requests in.
+    // The order matters here. The handler's constructor may start a linearizable read, and `catchUpIfRefused` may start
+    // a second one. Without a quorum, they fail in the same order:
+    //
+    // 1. The handler's read fails, and ends the stream.
+    // 2. The second read fails, and resumes the stream. Had it come first, it would have let the stream's requests in.
     catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
@@ -78,11 +81,10 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
  * called, to release whatever the call has open, such as watches.
  */
 function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, handler: StreamHandler): StreamHandler {
-  const { right, check } = rpc
+  const { right, checkedBy } = rpc
   return {
     message: (message) => {
-      // With `check: 'handler'`, the handler checks each request's permissions itself.
-      const refused = check === 'handler' ? undefined : etcd.access.checkRight(call, right)
+      const refused = checkedBy === 'route' ? etcd.access.checkRight(call, right) : undefined
       if (refused !== undefined) {
         refuse(call, refused)
         return handler.cancelled?.()

@@ -85,11 +85,11 @@ export interface StreamRow<Request> extends Row<Request> {
   /**
    * Who checks the permissions for each request on the stream.
    *
-   * - `local`: each request is checked against this member's state, and a refusal ends the stream. A handler that waits
-   *   for a read checks again afterwards.
+   * - `route`: routes.ts checks each request against this member's state, and a refusal ends the stream. A handler that
+   *   waits for a read checks again afterwards.
    * - `handler`: only the handler checks the requests, so that it can refuse one and keep the stream open.
    */
-  readonly check: 'local' | 'handler'
+  readonly checkedBy: 'route' | 'handler'
   readonly handler: new (etcd: EtcdParts, call: Streaming) => StreamHandler
   /**
    * The logs normally record a stream once, by its first request. This column marks the exceptions:

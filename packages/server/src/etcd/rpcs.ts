@@ -51,11 +51,14 @@ import * as maintenance from './maintenance/maintenance-service.ts'
 //   right     who may call while authentication is enabled: 'anybody', any 'user', a user with permission for the
 //             'keys' in the request, or 'root'
 //   servedBy  'voters', or 'all' members including learners
-//   check     whether a member may rely on its 'local' state to admit the call, or must have that state 'confirmed' by
-//             the leader first. With 'handler', a stream's handler does its own checks.
 //   handler   the function or class that serves the call
 //   json      the call's paths in the JSON gateway, after /v3/
 //   summary   picks the parts of the request that may be logged
+//
+// A unary row also has `check`, for a member whose own state shows authentication as disabled. With 'local', the member
+// trusts that state. With 'confirmed', it first asks the leader whether authentication has just been enabled.
+//
+// A stream's row has `checkedBy` instead: either the 'route' or the 'handler' checks the permissions of each request.
 //
 // The other columns are optional. They say how a call is limited, timed and logged, and whether the web console may
 // make it. rpc-row.ts explains each one.
@@ -86,7 +89,6 @@ const rootWrite = { kind: 'write', right: 'root', servedBy: 'voters' } as const
 const standardService = {
   right: 'anybody',
   servedBy: 'all',
-  check: 'local',
   json: [],
   summary: methodOnly,
   skipsAudit: true,
@@ -112,7 +114,7 @@ const table: Table = {
       kind: 'stream',
       right: 'keys',
       servedBy: 'all',
-      check: 'local',
+      checkedBy: 'route',
       handler: RangeStream,
       json: [],
       summary: ofKeys,
@@ -165,7 +167,7 @@ const table: Table = {
       kind: 'stream',
       right: 'keys',
       servedBy: 'voters',
-      check: 'handler',
+      checkedBy: 'handler',
       handler: WatchStream,
       json: ['watch'],
       summary: ofWatch,
@@ -195,7 +197,7 @@ const table: Table = {
       kind: 'stream',
       right: 'user',
       servedBy: 'voters',
-      check: 'local',
+      checkedBy: 'route',
       handler: KeepAlive,
       json: ['lease/keepalive'],
       summary: methodOnly,
@@ -299,7 +301,7 @@ const table: Table = {
       kind: 'stream',
       right: 'root',
       servedBy: 'all',
-      check: 'local',
+      checkedBy: 'route',
       handler: SnapshotStream,
       json: ['maintenance/snapshot'],
       summary: methodOnly,
@@ -473,7 +475,7 @@ const table: Table = {
       kind: 'stream',
       right: 'keys',
       servedBy: 'voters',
-      check: 'local',
+      checkedBy: 'route',
       handler: ElectionObserver,
       json: ['election/observe'],
       summary: ofQueue,
@@ -489,15 +491,15 @@ const table: Table = {
     },
   },
   'grpc.health.v1.Health': {
-    Check: { ...standardService, kind: 'read', handler: health.check },
-    List: { ...standardService, kind: 'read', handler: health.list },
-    Watch: { ...standardService, kind: 'stream', handler: health.HealthWatch },
+    Check: { ...standardService, kind: 'read', check: 'local', handler: health.check },
+    List: { ...standardService, kind: 'read', check: 'local', handler: health.list },
+    Watch: { ...standardService, kind: 'stream', checkedBy: 'route', handler: health.HealthWatch },
   },
   'grpc.reflection.v1.ServerReflection': {
-    ServerReflectionInfo: { ...standardService, kind: 'stream', handler: ReflectionStream },
+    ServerReflectionInfo: { ...standardService, kind: 'stream', checkedBy: 'route', handler: ReflectionStream },
   },
   'grpc.reflection.v1alpha.ServerReflection': {
-    ServerReflectionInfo: { ...standardService, kind: 'stream', handler: ReflectionStream },
+    ServerReflectionInfo: { ...standardService, kind: 'stream', checkedBy: 'route', handler: ReflectionStream },
   },
 }
 

@@ -27,19 +27,19 @@ export class GatewayCallBase {
   /** The HTTP request and its response. */
   protected readonly exchange: Exchange
   /** The schema of the gRPC method. */
-  protected readonly route: Method
+  protected readonly schema: Method
   protected readonly counts: MethodCounts
   protected readonly log: Logger
   protected readonly began: number = performance.now()
   /** Set by `markEnded`. */
   protected hasEnded = false
 
-  constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
+  constructor(exchange: Exchange, schema: Method, counts: MethodCounts, log: Logger) {
     this.log = log
-    this.path = route.method
+    this.path = schema.method
     this.peer = exchange.peer
     this.exchange = exchange
-    this.route = route
+    this.schema = schema
     this.counts = counts
 
     counts.started++
@@ -78,8 +78,8 @@ export class GatewayCallBase {
 export class GatewayCall extends GatewayCallBase implements Unary {
   private cancelListener: (() => void) | undefined
 
-  constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
-    super(exchange, route, counts, log)
+  constructor(exchange: Exchange, schema: Method, counts: MethodCounts, log: Logger) {
+    super(exchange, schema, counts, log)
     counts.messagesReceived++
   }
 
@@ -123,7 +123,7 @@ export class GatewayCall extends GatewayCallBase implements Unary {
 
   /** Sends the protobuf response as JSON. The response is `message` followed by the parts in `tail`. */
   respond(message: Uint8Array, tail: readonly Uint8Array[] = []): void {
-    const { exchange, route } = this
+    const { exchange, schema } = this
     const length = tail.reduce((sum, part) => sum + part.length, message.length)
 
     // `holdResponse` charges the response to the memory budget. It returns false if the budget has aborted the request.
@@ -135,7 +135,7 @@ export class GatewayCall extends GatewayCallBase implements Unary {
     // A small response is converted at once.
     if (length <= pieceBytes) {
       exchange.guard(() => {
-        const json = readAsJson(route.response, Buffer.concat([message, ...tail]))
+        const json = readAsJson(schema.response, Buffer.concat([message, ...tail]))
         answerJson(exchange, 200, json)
       })
       return
@@ -143,7 +143,7 @@ export class GatewayCall extends GatewayCallBase implements Unary {
 
     // A large response is converted in pieces, as fast as the client reads it.
     const writer = new JsonWriter(exchange)
-    writer.write(joinedJson(route.response, message, tail), length)
+    writer.write(joinedJson(schema.response, message, tail), length)
     writer.end()
   }
 

@@ -3,6 +3,7 @@ import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
 import type { MethodCounts, StreamHandler, Streaming, StreamRoute } from 'synod/internal/grpc'
 import { ProtoWriter, TooMany } from 'synod/internal/wire'
+import { BatchedDelivery } from './batched-delivery.ts'
 import { answer, answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { GatewayCallBase } from './gateway-call.ts'
@@ -15,11 +16,6 @@ import { JsonWriter } from './json-writer.ts'
 import { statusOf } from './status.ts'
 
 /**
- * A body can hold millions of messages. They are delivered in batches, so that other requests are served in between.
- */
-const messagesPerTick = 1024
-
-/**
  * A streaming call through the JSON gateway, such as a watch. It presents an HTTP request (`exchange`) to a gRPC stream
  * handler.
  *
@@ -27,7 +23,7 @@ const messagesPerTick = 1024
  * one protobuf message. The response has one line per message that the handler sends, `{"result":…}`, and a last line
  * `{"error":…}` if the call fails.
  *
- * The base class has the method's message types (`route`) and its metrics (`counts`). It also sets `hasEnded` when the
+ * The base class has the method's message types (`schema`) and its metrics (`counts`). It also sets `hasEnded` when the
  * call ends or the client disconnects.
  */
 export class GatewayStream extends GatewayCallBase implements Streaming {
@@ -38,21 +34,22 @@ export class GatewayStream extends GatewayCallBase implements Streaming {
   private handler: StreamHandler = { message: () => {} }
   /** Writes the response body. It is created with the first message, which also sends the HTTP status. */
   private writer: JsonWriter | undefined
-  /** Whether the handler has asked for a pause in the client's messages. */
-  private isPaused = false
-  /** Whether `deliverBatch` is running, or is scheduled for the next tick. */
-  private isDelivering = false
   private hasReadAll = false
+  private readonly delivery = new BatchedDelivery({
+    hasMore: () => !this.hasReadAll && !this.isOver,
+    deliverOne: () => this.deliverOne(),
+    guard: (work) => this.exchange.guard(work),
+  })
 
-  constructor(exchange: Exchange, route: Method, counts: MethodCounts, requestJson: JsonReader, log: Logger) {
-    super(exchange, route, counts, log)
+  constructor(exchange: Exchange, schema: Method, counts: MethodCounts, requestJson: JsonReader, log: Logger) {
+    super(exchange, schema, counts, log)
     this.requestJson = requestJson
   }
 
   /** Creates the handler, and begins to deliver the client's messages to it. */
   open(streamRoute: StreamRoute): void {
     this.handler = streamRoute.stream(this)
-    this.startDelivering()
+    this.delivery.start()
   }
 
   /**
@@ -68,31 +65,10 @@ export class GatewayStream extends GatewayCallBase implements Streaming {
     return this.writer?.queuedBytes ?? 0
   }
 
-  /** Delivers the client's messages as long as the handler accepts them. */
-  private startDelivering(): void {
-    if (this.isDelivering) return
-    this.isDelivering = true
-    this.deliverBatch()
-  }
-
-  private deliverBatch(): void {
-    let delivered = 0
-    while (!this.isPaused && !this.hasReadAll && !this.isOver) {
-      if (delivered === messagesPerTick) {
-        setImmediate(() => this.exchange.guard(() => this.deliverBatch()))
-        return
-      }
-
-      this.deliverOne()
-      delivered++
-    }
-
-    this.isDelivering = false
-  }
-
+  /** Converts the next JSON value in the body, and passes it to the handler. */
   private deliverOne(): void {
     try {
-      const hasMessage = writeJson(this.out.reset(), this.route.request, this.requestJson)
+      const hasMessage = writeJson(this.out.reset(), this.schema.request, this.requestJson)
       this.hasReadAll = !hasMessage
       // To the handler, the end of the body looks like a gRPC client that has closed its side of the stream.
       if (this.hasReadAll) return this.handler.halfClosed?.()
@@ -128,7 +104,7 @@ export class GatewayStream extends GatewayCallBase implements Streaming {
       this.notifyWritable()
     })
 
-    const line = lineOf(joinedJson(this.route.response, message, parts))
+    const line = lineOf(joinedJson(this.schema.response, message, parts))
     const isWritable = this.writer.write(line, messageBytes)
     exchange.memory.holdMessages(this.unsentBytes)
     return isWritable
@@ -153,12 +129,11 @@ export class GatewayStream extends GatewayCallBase implements Streaming {
   }
 
   pause(): void {
-    this.isPaused = true
+    this.delivery.pause()
   }
 
   resume(): void {
-    this.isPaused = false
-    this.startDelivering()
+    this.delivery.resume()
   }
 
   end(trailers?: Readonly<Record<string, string>>): void {

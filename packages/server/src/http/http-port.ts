@@ -2,26 +2,24 @@ import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Logger } from 'synod/internal/core'
-import { addressOf, certificateNameOf, Code } from 'synod/internal/grpc'
-import type { MemoryAccount, MemoryBudget, MemoryClaim } from 'synod/internal/grpc'
+import { addressOf, certificateNameOf } from 'synod/internal/grpc'
+import type { MemoryBudget, MemoryClaim } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
-import { answerJson } from './exchange.ts'
+import { BodyReader, type BodySender } from './body-reader.ts'
 import type { Exchange } from './exchange.ts'
 import { defaultHttpLimits, zeroHttpCounters, type HttpCounters, type HttpLimits } from './http-limits.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import type { ClientIdentity, ReceivingPort } from './http1-exchange.ts'
+import { RequestPipeline } from './request-pipeline.ts'
 
 /** How often the timeouts are checked. */
 const tickMs = 250
-/** How long the rest of an oversized request is read and discarded before it is rejected. */
-const lingerMs = 1000
-/** A body of up to this size is read without a reservation in the memory budget. */
-const smallBodyBytes = 64 * 1024
 
-/** The state of one connection. */
-interface Client extends ClientIdentity {
-  /** This connection's share of the memory budget. */
-  readonly account: MemoryAccount
+/**
+ * The state of one connection. From `BodySender`, it has its `account` in the memory budget, and `bodySince`, which is
+ * set while a request's body is being read.
+ */
+interface Client extends ClientIdentity, BodySender {
   /**
    * The number of requests whose response is not complete. It counts those in `pipeline`, and also those that were
    * refused because the pipeline was full.
@@ -29,19 +27,15 @@ interface Client extends ClientIdentity {
   inFlight: number
   /** When the client connected or last got a response. */
   idleSince: number
-  /** When the wait for the current request's body began. Undefined while no body is being read. */
-  bodySince: number | undefined
-  /**
-   * The handlers of the accepted requests, in order. A client may pipeline requests, but only the first is being
-   * handled. The next starts when the first one's response has been sent.
-   */
-  readonly pipeline: (() => void)[]
+  /** The accepted requests, which are handled one at a time. */
+  readonly pipeline: RequestPipeline
 }
 
 /**
  * Serves HTTP/1.1 on connections that another server has accepted. A member's port is opened by its gRPC server, which
  * hands over every connection that does not start with the HTTP/2 preface. Node.js's HTTP server enforces its timeouts
- * for headers and bodies only when it listens itself, so this class has to enforce them.
+ * for headers and bodies only when it listens itself, so this class has to enforce them. `tick` closes connections
+ * that send too slowly, and `onSilence` those that do not read.
  *
  * Large request bodies and unread responses count against the member's memory budget. Each has a claim on the budget.
  * When memory is short, the budget makes new claims wait, and aborts those whose clients make no progress.
@@ -53,6 +47,7 @@ export class HttpPort implements ReceivingPort {
   private readonly server: Server
   private readonly clients = new Map<Socket, Client>()
   private readonly budget: MemoryBudget
+  private readonly bodies: BodyReader
   /** Runs only while there are connections. */
   private ticker: NodeJS.Timeout | undefined
   private draining = false
@@ -68,6 +63,7 @@ export class HttpPort implements ReceivingPort {
     this.budget = budget
     this.limits = { ...defaultHttpLimits, ...limits }
     this.log = log
+    this.bodies = new BodyReader(this.limits.bodyBytesMax, this.counters.limitHits)
 
     const { headerBytesMax: maxHeaderSize, keepAliveTimeoutMs: keepAliveTimeout } = this.limits
     this.server = createServer({ maxHeaderSize, keepAliveTimeout, noDelay: true })
@@ -102,7 +98,7 @@ export class HttpPort implements ReceivingPort {
       inFlight: 0,
       idleSince: performance.now(),
       bodySince: undefined,
-      pipeline: [],
+      pipeline: new RequestPipeline(),
     })
     this.counters.connections++
     this.counters.connectionsTotal++
@@ -133,31 +129,21 @@ export class HttpPort implements ReceivingPort {
       hasClosed = true
       client.inFlight--
       client.idleSince = performance.now()
-      this.finishRequest(client, request.socket, handle)
+      const isConnected = !request.socket.destroyed
+      client.pipeline.remove(handle, isConnected)
       if (this.draining && client.inFlight === 0) request.socket.destroySoon()
     })
 
     if (this.draining) response.setHeader('connection', 'close')
-    if (client.inFlight <= this.limits.pipelinedMax) {
-      client.pipeline.push(handle)
-      if (client.pipeline.length === 1) handle()
-      return
-    }
+    if (client.inFlight <= this.limits.pipelinedMax) return client.pipeline.add(handle)
 
     this.counters.limitHits.http_pipelined++
-    this.refuse(exchange, 429, 'too many pipelined requests on this connection')
+    exchange.refuseAndClose(429, 'too many pipelined requests on this connection')
   }
 
-  /** Removes a finished request, and handles the next one if the client is still connected. */
-  private finishRequest(client: Client, socket: Socket, handle: () => void): void {
-    const position = client.pipeline.indexOf(handle)
-    // A refused request was never in the pipeline.
-    if (position < 0) return
-
-    client.pipeline.splice(position, 1)
-    // Only the first request in the pipeline is being handled, so only its end lets the next one start.
-    const wasBeingHandled = position === 0
-    if (wasBeingHandled && !socket.destroyed) client.pipeline[0]?.()
+  readBody(exchange: Http1Exchange, done: (body: Buffer) => void): void {
+    const client = this.clients.get(exchange.request.socket)
+    if (client !== undefined) this.bodies.read(exchange, client, done)
   }
 
   /**
@@ -197,105 +183,6 @@ export class HttpPort implements ReceivingPort {
 
     if (hasRequests) this.counters.limitHits.http_stall_timeout++
     socket.destroy()
-  }
-
-  /** Rejects a request without reading it, so the connection cannot be reused. */
-  private refuse(exchange: Http1Exchange, status: number, message: string): void {
-    exchange.response.shouldKeepAlive = false
-    answerJson(exchange, status, { code: Code.resourceExhausted, message })
-  }
-
-  /**
-   * Reads the body, and passes it to `done`. If the body is too large, the client gets an error instead, and `done` is
-   * not called. Nor is it called if the client disconnects.
-   */
-  readBody(exchange: Http1Exchange, done: (body: Buffer) => void): void {
-    const { request } = exchange
-    const { bodyBytesMax } = this.limits
-    const client = this.clients.get(request.socket)
-    if (client === undefined) return
-
-    // 0 if the client has announced no length.
-    const announced = Number(request.headers['content-length'] ?? 0)
-    if (announced > bodyBytesMax) return this.refuseTooLarge(exchange, announced)
-    // With the header `Expect`, the client waits for "100 Continue" before it sends the body.
-    if (request.headers.expect !== undefined) exchange.response.writeContinue()
-
-    const chunks: Buffer[] = []
-    let length = 0
-    let hasAskedForMemory = false
-
-    // The body's timeout runs only while `bodySince` is set.
-    const resume = (): void => {
-      client.bodySince = performance.now()
-      request.resume()
-    }
-    const stop = (): void => {
-      client.bodySince = undefined
-      request.off('data', onData).off('end', onEnd).off('close', stop)
-    }
-
-    const onData = (chunk: Buffer): void => {
-      length += chunk.length
-      chunks.push(chunk)
-      if (length > bodyBytesMax) {
-        stop()
-        this.refuseTooLarge(exchange, length)
-      } else if (length > smallBodyBytes && !hasAskedForMemory && !request.complete) {
-        // The body is large, and more is to come. Reserve its announced size, or else the largest size that it may
-        // have.
-        hasAskedForMemory = true
-        const expectedBytes = announced > 0 ? announced : bodyBytesMax
-        const isGranted = this.claimBody(client, exchange).reserveRequest(expectedBytes, resume)
-        if (isGranted) return
-
-        // Pause until the budget calls `resume`. The delay is not the client's fault, so the timeout stops too.
-        client.bodySince = undefined
-        request.pause()
-      }
-    }
-
-    const onEnd = (): void => {
-      stop()
-      done(Buffer.concat(chunks.splice(0), length))
-    }
-
-    request.on('data', onData).on('end', onEnd).on('close', stop)
-    resume()
-  }
-
-  /**
-   * Like `claimResponse`, for a request's body. The claim lasts until the response has been sent, so that large bodies
-   * arrive no faster than they are handled.
-   */
-  private claimBody({ account }: Client, exchange: Http1Exchange): MemoryClaim {
-    const { request } = exchange
-    const claim = account.claim({
-      get movedBytes() {
-        return request.socket.bytesRead
-      },
-      waitsForClient: true,
-      delayed: () => void this.counters.limitHits.http_waited++,
-      abort: () => {
-        // A request that has arrived in full, and waits for a lock, say, is not stuck. It only loses its reservation.
-        if (request.complete) return
-        this.counters.limitHits.http_bodies_bytes++
-        request.socket.destroy()
-      },
-    })
-    exchange.onClose(() => claim.release())
-    return claim
-  }
-
-  private refuseTooLarge(exchange: Http1Exchange, length: number): void {
-    const { request } = exchange
-    this.counters.limitHits.http_body_bytes++
-    const message = `the request is larger than max (${length} vs. ${this.limits.bodyBytesMax} bytes of JSON)`
-    const refuse = (): void => this.refuse(exchange, 413, message)
-
-    // If the client waits for "100 Continue" and no bytes of the body are buffered, there is nothing to discard.
-    if (request.headers.expect !== undefined && request.readableLength === 0) refuse()
-    else afterDiscardingBody(request, refuse)
   }
 
   /** Closes the connections whose request body or headers are overdue. */
@@ -347,23 +234,4 @@ export class HttpPort implements ReceivingPort {
     clearInterval(this.ticker)
     for (const socket of this.clients.keys()) socket.destroy()
   }
-}
-
-/**
- * Reads and discards the rest of a request for at most `lingerMs`, and then calls `then`. Closing a connection with
- * unread bytes would reset it, and the client would lose the response.
- */
-function afterDiscardingBody(request: IncomingMessage, then: () => void): void {
-  let isFinished = false
-  const finish = (): void => {
-    if (isFinished) return
-    isFinished = true
-    clearTimeout(timer)
-    then()
-  }
-
-  const timer = setTimeout(finish, lingerMs)
-  request.on('end', finish)
-  request.on('close', finish)
-  request.resume()
 }

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Logger } from 'synod/internal/core'
-import type { MemoryClaim } from 'synod/internal/grpc'
-import { targetOf } from './exchange.ts'
+import { Code, type MemoryClaim } from 'synod/internal/grpc'
+import { answerJson, targetOf } from './exchange.ts'
 import type { AnswerInParts, Exchange } from './exchange.ts'
 import { GuardedExchange } from './guarded-exchange.ts'
 
@@ -81,6 +81,12 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     if (!this.memory.holdResponse(length)) return
     this.response.writeHead(status, { ...this.addedHeaders, ...headers, 'content-length': length })
     this.response.end(this.method === 'HEAD' ? undefined : body)
+  }
+
+  /** Rejects a request that exceeds a limit. Its body is not read, so the connection cannot be reused. */
+  refuseAndClose(status: number, message: string): void {
+    this.response.shouldKeepAlive = false
+    answerJson(this, status, { code: Code.resourceExhausted, message })
   }
 
   /** Begins a streamed response. `writable` is called whenever the socket has room for more. */

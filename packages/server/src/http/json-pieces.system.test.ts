@@ -32,22 +32,23 @@ test('a large message is converted in short pieces to the same text', () => {
   expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThanOrEqual(65_536)
 })
 
-test('a large tail is joined over several ticks, and the message may be reused at once', async () => {
-  // The gateway gets a protobuf response in two parts: a "message", whose buffer is reused for the next response, and a
-  // "tail" of further buffers. Here the message is `count`, and the tail has five large key-value pairs.
-  const { response } = present(gatewayRoutes.get('/v3/kv/range'), 'the gateway has ranges')
-
-  const kv = {
-    key: Buffer.from('k'),
-    value: Buffer.alloc(2 ** 20, 7),
-    createRevision: 1,
-    modRevision: 1,
-    version: 1,
-    lease: 0n,
-  }
+/** The protobuf bytes of a `RangeResponse` with one key, whose value has a mebibyte. */
+function encodedLargePair(): Uint8Array {
+  const value = Buffer.alloc(2 ** 20, 7)
+  const kv = { key: Buffer.from('k'), value, createRevision: 1, modRevision: 1, version: 1, lease: 0n }
   const out = new ProtoWriter()
   writeRangeResult(out, { kvs: [kv], more: false, count: 0 })
-  const tail = Array.from({ length: 5 }, () => out.finish())
+  return out.finish()
+}
+
+// A handler gives the gateway its protobuf response in two parts: a "message", whose buffer is reused for the next
+// response, and a "tail" of further buffers. `joinedJson` must copy the message at once. It copies the tail behind it
+// over several ticks, and only then converts the whole to JSON.
+test('a large tail is joined over several ticks, and the message may be reused at once', async () => {
+  const { response } = present(gatewayRoutes.get('/v3/kv/range'), 'the gateway has ranges')
+
+  // Here the message is `count`, and the tail has five large key-value pairs.
+  const tail = Array.from({ length: 5 }, encodedLargePair)
   // Field 4 of a `RangeResponse`, its count, with the value 5.
   const count = Uint8Array.of(0x20, 5)
   const expected = JSON.stringify(readAsJson(response, Buffer.concat([count, ...tail])))

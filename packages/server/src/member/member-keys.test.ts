@@ -7,15 +7,18 @@ import { keysOfIntroducers, wrongKey } from './member-keys.ts'
 import { discoveryOf, initialMemberIdentity } from './member-identity.ts'
 
 // Goal: members of a PBFT cluster are recognized by their keys, not by their addresses, which a Byzantine member
-// ("liar") can falsify. Method: members a and liar form the cluster, and member new joins. Nothing is started. A
-// "contact" is the metadata that a member publishes, and `introducers` are the contacts that a joining member is given.
+// ("liar") can falsify. Method: members a and liar form the cluster, and later settings also list a member named new.
+// Nothing is started.
 
 const url = (name: string): string => `http://${name}.test:2380`
 const keys = new Map(['a', 'liar', 'new'].map((name) => [name, generateKeyPairSync('ed25519').publicKey]))
 const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
 
-/** The settings of the member `name` in a cluster of `names`. The IDs depend on the cluster's `token`. */
-function settings(names: readonly string[], token: string, name: string) {
+const initialMembers = ['a', 'liar']
+const withNewMember = ['a', 'liar', 'new']
+
+/** The settings of the member `name`, whose `--initial-cluster` lists `names`. The IDs depend on the `token`. */
+function settingsOf(name: string, names: readonly string[], token = 'first') {
   const cluster = identify(
     names.map((memberName) => ({ name: memberName, peerUrl: url(memberName) })),
     token,
@@ -27,13 +30,15 @@ function settings(names: readonly string[], token: string, name: string) {
 }
 
 test('a joining member identifies an initial member by its original key, whatever address it publishes', () => {
-  const liar = settings(['a', 'liar'], 'first', 'liar')
+  const liar = settingsOf('liar', initialMembers)
+  // A "contact" is the metadata that the membership stores for a member: its addresses and its original key.
   const { contacts } = initialMemberIdentity(liar).membership
   const id = liar.self.node
-  // The liar publishes the address of member a as its own.
+
+  // The joining member is given the contacts as `introducers`. In them, the liar has published a's address as its own.
   const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
   // With another token, the joining member's settings give other IDs, so it cannot look the liar's key up by ID.
-  const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
+  const { cluster, signing } = settingsOf('new', withNewMember, 'another token')
 
   const found = keysOfIntroducers(introducers, cluster.members, signing.publicKeys)
 
@@ -42,7 +47,7 @@ test('a joining member identifies an initial member by its original key, whateve
 
 test('a joining member recognizes its own ID by its key', () => {
   const noTls = undefined
-  const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, noTls)
+  const discovery = discoveryOf({ ...settingsOf('new', withNewMember), engine: 'pbft' }, noTls)
   const idOf = (name: string): string => memberWithKey(signerText(keyOf(name)))
 
   expect(discovery.isSelf(idOf('liar'))).toBe(false)
@@ -52,9 +57,9 @@ test('a joining member recognizes its own ID by its key', () => {
 test('a moved member refuses the directory of a member with another key', () => {
   // The data directory belongs to member a. A member has "moved" if its settings list other members or addresses than
   // at its first start. The settings below do, because they add a third member.
-  const identityOfA = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
+  const identityOfA = initialMemberIdentity(settingsOf('a', initialMembers))
   const errorWithKeyOf = (name: string): string | undefined => {
-    const moved = settings(['a', 'liar', 'new'], 'first', name)
+    const moved = settingsOf(name, withNewMember)
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
     return wrongKey({ ...moved, signing, directory: 'data' }, identityOfA, identityOfA.membership)?.message
   }

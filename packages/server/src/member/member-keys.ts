@@ -18,6 +18,9 @@ import { publicKey, signerText, type SigningSettings } from '../config/signers.t
 // - An initial member has "moved": the addresses in its settings have changed since its first start.
 // - A member was added later. Its identity then has `introducers`: the peers that it learned the membership from, each
 //   with its "contact". A contact is the text in which the membership stores a member's addresses and public key.
+//
+// For example, members a and b form a cluster, and later swap their addresses. The settings may now list b's key under
+// the ID that really belongs to a. So a member that has moved uses those IDs only to find its own key.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(

@@ -15,8 +15,8 @@ import type { LocalMember } from '../etcd/local-member.ts'
 import type { OpenedMember } from '../etcd/opened-member.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
 import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
-import { createEtcdParts, type Needs } from '../etcd/parts.ts'
-import { Web } from '../http/web.ts'
+import { createEtcdParts, type EtcdParts, type Needs } from '../etcd/parts.ts'
+import { Web, type WebOptions } from '../http/web.ts'
 import { etcdMetrics } from '../observe/metrics/etcd-metrics.ts'
 import { openFiles } from '../observe/metrics/open-files.ts'
 import { Exposition } from '../observe/metrics/exposition.ts'
@@ -100,20 +100,8 @@ export async function startServer(
   const budget = clientMemoryBudget()
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
 
-  // The gRPC servers are opened further down, so each method's counters are collected on demand. They come
-  // from those servers and from the HTTP gateway.
-  const grpcCounters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
-  const methods = (): MethodCounters[] => [...grpcCounters().flatMap((each) => each.methods), ...web.gateway.called]
-
-  // `web` handles all HTTP requests that are not gRPC. It serves the console and the metrics, and both report on `web`
-  // in turn. So they reach each other through functions, which are called only after all three have been created.
-  const { meters, traffic } = opened
-  const webConsole = openConsole({ etcd, peers: traffic, backups: records.backups, methods, log })
-  const webOptions = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console: webConsole }
-  const web: Web = new Web({ ...webOptions, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
-
-  const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: grpcCounters, records, credentials }
-  const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
+  // `web` handles all HTTP requests that are not gRPC.
+  const web = createWeb({ etcd, opened, routes, grpcServers, records, credentials, limits, budget, quotas, log })
 
   const stop = async (graceMs: number): Promise<void> => {
     // First stop the work in the background. Three more components have such work, but are not started with `tasks`.
@@ -161,6 +149,43 @@ export async function startServer(
     await stop(0)
     throw error
   }
+}
+
+/** The parts of a starting server that its HTTP endpoints use or report on. */
+interface WebParts {
+  readonly etcd: EtcdParts
+  readonly opened: Awaited<ReturnType<typeof openMember>>
+  /** The gRPC handlers, which the JSON gateway calls too. */
+  readonly routes: WebOptions['routes']
+  /** The servers of the client ports. The list is still empty, and grows as the ports are opened. */
+  readonly grpcServers: readonly GrpcServer[]
+  readonly records: RecordKeeping
+  readonly credentials: Sources['credentials']
+  readonly limits: Pick<WebOptions, 'messageBytesMax'>
+  readonly budget: WebOptions['budget']
+  readonly quotas: ReturnType<typeof connectionQuotas>
+  readonly log: Logger
+}
+
+/**
+ * Builds the HTTP endpoints. `web` serves the console and the metrics, and both report on `web` in turn. So they reach
+ * each other through functions, which are called only after all three have been created.
+ */
+function createWeb(parts: WebParts): Web {
+  const { etcd, opened, routes, grpcServers, records, credentials, limits, budget, quotas, log } = parts
+  const { meters, traffic } = opened
+
+  // A method can be called over gRPC and through the JSON gateway, and each has its own counters.
+  const grpcCounters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
+  const methods = (): MethodCounters[] => [...grpcCounters().flatMap((each) => each.methods), ...web.gateway.called]
+
+  const webConsole = openConsole({ etcd, peers: traffic, backups: records.backups, methods, log })
+  const webOptions = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console: webConsole }
+  const web: Web = new Web({ ...webOptions, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
+
+  const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: grpcCounters, records, credentials }
+  const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
+  return web
 }
 
 /**

@@ -8,7 +8,8 @@ import { hexadecimal } from '../base/identity.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
 import type { Needs } from '../etcd/parts.ts'
 import { LeaderLog } from './leader-log.ts'
-import type { Connections } from './leader-log.ts'
+import type { Connections } from './reachability.ts'
+import { logMembershipChanges } from './membership-log.ts'
 import type { PeerWatch } from '../etcd/cluster/peer-watch.ts'
 import { SideJob } from '../base/side-job.ts'
 import { authChanges, authStateOf, type AuthState } from './auth-changes.ts'
@@ -90,7 +91,7 @@ export class EventLog {
     this.leaders.check(log, now)
 
     if (committedMembership !== this.lastMembership) {
-      this.logMembership(log, this.lastMembership, committedMembership)
+      logMembershipChanges(log, this.lastMembership, committedMembership, this.titleOf.bind(this))
       this.forgetFormerMembers()
     }
     this.lastMembership = committedMembership
@@ -172,36 +173,6 @@ export class EventLog {
       contacts.flatMap(({ peerUrls }) => peerUrls)[0] ??
       id
     )
-  }
-
-  private logMembership(log: Logger, before: Membership, after: Membership): void {
-    const oldIds = membersOf(before)
-    const newIds = membersOf(after)
-    for (const id of new Set([...oldIds, ...newIds])) {
-      const title = this.titleOf(id, after, before)
-      const oldContact = readContact(before.contacts[id])
-      const newContact = readContact(after.contacts[id])
-      const oldUrls = oldContact.peerUrls.join()
-      const newUrls = newContact.peerUrls.join()
-      // A removed member has only its old URLs.
-      const fields = { member: id, peerUrls: newUrls === '' ? oldUrls : newUrls }
-      const isLearner = after.learners.includes(id)
-
-      if (!newIds.includes(id)) {
-        log.info(`removed member ${title}`, fields)
-      } else if (!oldIds.includes(id)) {
-        // A new voter is listed as a learner until it has caught up, and is marked as `joining` meanwhile.
-        const role = isLearner && !after.joining.includes(id) ? 'learner' : 'voter'
-        log.info(`added member ${title} as a ${role}`, fields)
-      } else {
-        const oldTitle = this.titleOf(id, before)
-        // A member that first publishes the name by which the log already knows it has not been renamed.
-        const isRenamed = oldContact.name !== newContact.name && oldTitle !== title
-        if (isRenamed) log.info(`member ${oldTitle} is now named ${title}`, fields)
-        if (before.learners.includes(id) && !isLearner) log.info(`promoted member ${title} to voter`, fields)
-        if (oldUrls !== newUrls) log.info(`changed the peer URLs of member ${title}`, fields)
-      }
-    }
   }
 }
 

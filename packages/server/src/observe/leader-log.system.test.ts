@@ -9,12 +9,14 @@ import { addVoters, startLoggedNode } from '../../test/fixtures/observe/logged-n
 test('an election is logged with its cause', async () => {
   const cluster = await startLoggedNode()
   const { node, connections, newLines } = cluster
+  /** Begins the next term, with this leader or with none. */
   const elect = (leader: string | undefined): void => {
     node.replica.term++
     node.replica.leader = leader
   }
   addVoters(cluster, 'b', 'c')
 
+  // Nothing is wrong with m1.
   elect('b')
   expect(newLines()).toEqual([
     'elected leader b in term 3: m1 is reachable, but handed over leadership or was replaced',
@@ -24,6 +26,7 @@ test('an election is logged with its cause', async () => {
   elect(undefined)
   expect(newLines()).toEqual(['lost leader b: the connection to b was lost'])
 
+  // The next election is logged with the cause of that loss.
   elect('c')
   expect(newLines({ afterMs: 1200 })).toEqual(['elected leader c in term 5: the connection to b was lost'])
 
@@ -31,12 +34,13 @@ test('an election is logged with its cause', async () => {
   elect(node.replica.self)
   expect(newLines()).toEqual(['elected leader m1 in term 6: c was silent for 1.2 s'])
 
-  // Five seconds pass between two checks.
+  // Five seconds pass between two checks, which shows that the process was paused.
   elect('c')
   expect(newLines({ afterMs: 5000, checkEveryMs: 5000 })).toEqual([
     'elected leader c in term 7: this process did not run for 5.0 s',
   ])
 
+  // The pause has only just ended, so it is named as a second possible cause.
   connections.set('c', { connected: false })
   node.replica.leader = undefined
   expect(newLines()).toEqual(['lost leader c: the connection to c was lost, and this process did not run for 5.0 s'])

@@ -1,26 +1,22 @@
 import type { Logger, NodeId } from 'synod/internal/core'
-import { spareVoters } from 'synod/internal/member'
-import type { PeerTraffic } from 'synod/internal/runtime'
 import type { Needs } from '../etcd/parts.ts'
+import { QuorumLog, seconds } from './quorum-log.ts'
+import { Reachability, type Connections } from './reachability.ts'
 
-/** A missing quorum is logged only after this many election timeouts, within which an election normally ends. */
-const timeoutsUntilWarning = 3
-const reminderMs = 30_000
 /** The shortest gap between checks that counts as a pause of the process. It is several times their usual interval. */
 const shortestPauseMs = 300
 
-export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
-
 /**
- * Logs elections with their probable cause, and the loss and return of the quorum. `EventLog` calls `check` several
- * times a second.
+ * Logs elections with their probable cause, and has `QuorumLog` report the loss of the quorum. `EventLog` calls `check`
+ * several times a second.
  *
  * It serves all engines. Raft and Multi-Paxos elect a leader for a term. PBFT, the Byzantine engine, has no elections:
  * its members take turns as the "primary" of a "view". The messages use the words of the engine that is running.
  */
 export class LeaderLog {
   private readonly etcd: Needs<'config' | 'member' | 'leader' | 'peers'>
-  private readonly connections: Connections
+  private readonly reachability: Reachability
+  private readonly quorumLog: QuorumLog
   /** Returns the name by which the log refers to a member. */
   private readonly titleOf: (id: NodeId) => string
   /** The leader at the last check, or undefined if there was none. */
@@ -32,12 +28,11 @@ export class LeaderLog {
   private lastCheckAt: number | undefined
   /** The last pause of this process that lasted at least an election timeout: how long it was, and when it ended. */
   private lastPause = { ms: 0, ended: -Infinity }
-  /** Set while there is no quorum. `began` is when it was lost, and `warned` is the time of the latest warning. */
-  private outage: { readonly began: number; warned: number | undefined } | undefined
 
   constructor(etcd: LeaderLog['etcd'], connections: Connections, titleOf: (id: NodeId) => string) {
     this.etcd = etcd
-    this.connections = connections
+    this.reachability = new Reachability(etcd, connections)
+    this.quorumLog = new QuorumLog(etcd, this.reachability, titleOf)
     this.titleOf = titleOf
   }
 
@@ -51,7 +46,7 @@ export class LeaderLog {
     const { leader, term } = this.etcd.member.replica.status
     const hasChanged = leader !== this.leaderAtLastCheck || (leader !== undefined && term !== this.lastElected?.term)
     if (hasChanged) this.logChange(log, now)
-    this.checkQuorum(log, now)
+    this.quorumLog.check(log, now)
   }
 
   private logChange(log: Logger, now: number): void {
@@ -97,14 +92,14 @@ export class LeaderLog {
     // If this process has just been paused, it has missed heartbeats, and the other members may be fine.
     const wasPaused = now - this.lastPause.ended < 2 * config.electionTimeout
     const pause = `this process did not run for ${seconds(this.lastPause.ms)}`
-    if (!this.isConnected(previous)) return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
+    if (!this.reachability.isConnected(previous))
+      return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
     if (wasPaused) return pause
 
     // A leader steps down if its followers are silent, and followers give up on a silent leader.
     if (previous === member.identity.self) {
-      const responds = (id: NodeId): boolean => this.isConnected(id) && !this.isSilent(id)
-      if (!this.isQuorum(responds)) return `${title} did not hear from a quorum`
-    } else if (this.isSilent(previous)) {
+      if (!this.reachability.isQuorumResponding()) return `${title} did not hear from a quorum`
+    } else if (this.reachability.isSilent(previous)) {
       return `${title} was silent for ${seconds(peers?.silence(previous) ?? 0)}`
     }
 
@@ -113,60 +108,4 @@ export class LeaderLog {
     if (member.replica.status.leader === undefined) return `${title} is reachable, but this member asked for a new view`
     return `${title} is reachable, but a view change replaced it`
   }
-
-  /** Logs a warning, with reminders, while this member has no quorum, and one line when the quorum is back. */
-  private checkQuorum(log: Logger, now: number): void {
-    const { member, config } = this.etcd
-    const { voters } = member.replica.status.membership
-    const hasLeader = this.etcd.leader.isPresent
-
-    // With Raft and Paxos, a leader that loses its quorum steps down, so having a leader proves that there is a quorum.
-    // A PBFT primary stays in place without one. Where a leader is no proof, count the connected voters.
-    const leaderProvesQuorum = hasLeader && !member.faultModel.isByzantine
-    const isCutOff = !leaderProvesQuorum && !this.isQuorum((id) => this.isConnected(id))
-
-    // The only voter of a cluster is a quorum by itself.
-    const hasQuorum = voters.length <= 1 || (hasLeader && !isCutOff)
-    if (hasQuorum) {
-      // An outage that was too short for a warning ends without a message too.
-      if (this.outage?.warned !== undefined) log.info(`quorum restored after ${seconds(now - this.outage.began)}`)
-      this.outage = undefined
-      return
-    }
-
-    this.outage ??= { began: now, warned: undefined }
-    const { began, warned } = this.outage
-    const due = warned === undefined ? began + timeoutsUntilWarning * config.electionTimeout : warned + reminderMs
-    if (now < due) return
-    this.outage.warned = now
-
-    const missing = voters.filter((id) => !this.isConnected(id)).map((id) => this.titleOf(id))
-    const noLeader = this.hasElections ? 'no leader has been elected' : 'the view change has not finished'
-    const why = isCutOff ? `cannot reach ${missing.join(', ')}` : noLeader
-    log.warn(`no quorum for ${seconds(now - began)}: ${why}. Writes and linearizable reads fail on this member`)
-  }
-
-  /** Whether the voters that pass the test form a quorum. */
-  private isQuorum(isCounted: (id: NodeId) => boolean): boolean {
-    const { replica, faultModel } = this.etcd.member
-    const votersBeyondQuorum = spareVoters(replica.status.membership, faultModel.quorum, isCounted)
-    return votersBeyondQuorum >= 0
-  }
-
-  private isConnected(id: NodeId): boolean {
-    return id === this.etcd.member.identity.self || this.connections.get(id)?.connected === true
-  }
-
-  /**
-   * Whether nothing has arrived from this member for half an election timeout. That is meaningful only between a leader
-   * and its followers, which exchange heartbeats.
-   */
-  private isSilent(id: NodeId): boolean {
-    const { member, peers, config } = this.etcd
-    return id !== member.identity.self && (peers?.silence(id) ?? 0) >= config.electionTimeout / 2
-  }
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`
 }

@@ -2,7 +2,13 @@ import { UsageError } from '../../base/exit.ts'
 import { parseTime, yesOrNo } from '../options.ts'
 
 // Lets Synod start with etcd's flags. These tables say how each flag that Synod lacks is treated, and
-// apply-etcd-flags.ts applies them to a command line.
+// apply-etcd-flags.ts applies them to a command line. For example:
+//
+//   given                           treatment   result
+//   --experimental-max-learners=3   sameAs      sets --max-learners=3
+//   --enable-v2=false               accepted    nothing happens, because Synod behaves that way already
+//   --enable-v2=true                refused     the member does not start
+//   --max-wals=5                    ignored     the member starts, and logs a warning
 
 /** How Synod treats an etcd flag that it does not have. */
 export type Treatment = Alias | GateList | Unsupported

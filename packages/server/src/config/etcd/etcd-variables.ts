@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander'
-import { isWithoutEffect, ownFlagOf } from './apply-etcd-flags.ts'
+import { isWithoutEffect, ownFlagOf } from './etcd-flag-values.ts'
 import { etcdFlags } from './etcd-flags.ts'
 import { UsageError } from '../../base/exit.ts'
 import { isServiceLink } from '../environment.ts'

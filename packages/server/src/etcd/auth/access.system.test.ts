@@ -19,7 +19,9 @@ test('every method requires a user, except for logins and liveness checks', asyn
   const { node, client } = await nodeAndClient()
   await enableAuth(client)
 
-  // Without a token, a method that requires a user fails with "invalid argument".
+  // Send an empty request without a token to every method. One that requires a user refuses it as etcd does, with the
+  // code "invalid argument". A method that responds with any other code is open to anybody.
+  const userRequired = grpcCodes.invalidArgument
   const open: string[] = []
   for (const [path, route] of etcdRoutes(node.etcd)) {
     // As in etcd, anybody may open a watch stream. Permissions are checked for each watch on it.
@@ -28,7 +30,7 @@ test('every method requires a user, except for logins and liveness checks', asyn
       route.stream === undefined
         ? statusOfUnary(await client.raw(path, Buffer.alloc(0)))
         : await client.codeOf(path, Buffer.alloc(0))
-    if (code !== grpcCodes.invalidArgument) open.push(path)
+    if (code !== userRequired) open.push(path)
   }
 
   expect(open.toSorted()).toEqual([

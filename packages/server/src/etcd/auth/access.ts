@@ -19,7 +19,6 @@ import { beingRepaired, noLeader } from '../statuses.ts'
 import { isLocalToken, LocalTokens } from './local-tokens.ts'
 import type { LocalMember } from '../local-member.ts'
 import { SessionTokens } from './session-tokens.ts'
-import { acceptsStale, tryToCatchUp } from '../reads.ts'
 
 type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'knowsPermissions'>
 
@@ -39,21 +38,8 @@ export type CallCredentials = Pick<Unary, 'metadata' | 'certificateName'>
  */
 export type Right = 'anybody' | 'user' | 'keys' | 'root'
 
-/** The properties of a unary RPC that decide whether its handler is called. They come from its row in rpcs.ts. */
-interface Admission {
-  readonly right: Right
-  readonly kind: 'read' | 'write'
-  /** If this member sees authentication as disabled: whether it trusts that, or has the leader confirm it first. */
-  readonly check: 'local' | 'confirmed'
-  /** Set if operators use the call to follow a repair. See `showsRepairToAnybody`. */
-  readonly reportsRepair?: true | undefined
-}
-
-type Handler = (call: Unary, message: Uint8Array) => void
-
 /**
- * Authenticates callers and authorizes their calls. The routes pass every unary call through `admit` before its handler
- * runs, and handlers propose writes with `submitFor`.
+ * Authenticates callers and checks their permissions. Handlers propose writes in a caller's name with `submitFor`.
  *
  * Three methods check a permission: `checkRule` for any `Rule`, `checkRequest` for the keys in a request, and
  * `checkRight` for a `Right`. Each returns the error for the client, or undefined if the caller is allowed.
@@ -195,62 +181,6 @@ export class Access {
   }
 
   /**
-   * Passes a call to its handler if the caller has the required right, and refuses it otherwise.
-   *
-   * This member's state may be behind: it may not know yet that a user, token or role was added or removed, and just
-   * after a start, not even whether authentication is enabled. So only the common, harmless cases are decided at once.
-   * Before the member refuses a call, or allows one that needs root, it catches up.
-   */
-  admit(call: Unary, message: Uint8Array, { right, kind, check, reportsRepair }: Admission, handle: Handler): void {
-    const { member } = this
-    if (right === 'anybody' || (reportsRepair === true && this.showsRepairToAnybody)) return handle(call, message)
-
-    const isWriteWithLocalToken = kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call))
-    if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyTokenReason)
-
-    const isPermitted = this.mayAdmitWithoutCatchingUp(call, right, check)
-    if (isPermitted && member.knowsPermissions) return handle(call, message)
-
-    this.admitAfterCatchingUp(call, message, right, kind, handle)
-  }
-
-  /** Whether this member's possibly stale state is reason enough to let the call through. */
-  private mayAdmitWithoutCatchingUp(call: Unary, right: Right, check: Admission['check']): boolean {
-    // Authentication seems disabled, but may have just been enabled. The RPC's row says whether to take that risk.
-    if (!this.member.store.users.enabled) return check === 'local'
-
-    return right !== 'root' && this.checkRight(call, right) === undefined
-  }
-
-  /** Brings the store up to date with a linearizable read, and then checks the caller's right. */
-  private admitAfterCatchingUp(
-    call: Unary,
-    message: Uint8Array,
-    right: Right,
-    kind: Admission['kind'],
-    handle: Handler,
-  ): void {
-    const { member } = this
-
-    // The message is only valid until this function returns.
-    const messageCopy = message.slice()
-    const admitOrRefuse = (): void => {
-      if (call.cancelled) return
-
-      const refused = this.checkRight(call, right)
-      if (refused === undefined) handle(call, messageCopy)
-      else refuse(call, refused, refused === errors.noUser ? needsUserReason : undefined)
-    }
-
-    // A client that accepts stale data should not wait long for a leader.
-    if (kind === 'read' && acceptsStale(call)) return tryToCatchUp(member, admitOrRefuse)
-
-    // If catching up fails, a write fails too. A read is then checked against the local state, so that a member without
-    // a leader can still report its status.
-    member.read(admitOrRefuse, (failure) => (kind === 'read' ? admitOrRefuse() : failCall(call, failure, 'write')))
-  }
-
-  /**
    * Issues a token to a user whose password was verified, or refuses the call. `onToken` receives the token once it is
    * valid on all members.
    */
@@ -287,11 +217,10 @@ export class Access {
 /** HTTP libraries and proxies put this scheme before a token (RFC 6750). */
 const bearer = /^bearer +/i
 
-function tokenOf(call: CallCredentials): string | undefined {
+/** The token that a call carries in its metadata, if any. */
+export function tokenOf(call: CallCredentials): string | undefined {
   const value = call.metadata('token') ?? call.metadata('authorization')
   return value?.replace(bearer, '')
 }
 
-const readOnlyTokenReason = 'a token from a login without a quorum is only valid for reads'
-const needsUserReason = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
 const noSigningKey = { code: Code.unknown, message: 'auth: token signing attempted with verify-only key' }

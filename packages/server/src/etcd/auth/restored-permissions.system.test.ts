@@ -10,7 +10,10 @@ import { rpcs } from '../rpcs.ts'
 
 // Goal: a member serves no call under permissions that may be older than a change which it has acknowledged.
 // Method: the API over a store without authentication, on a member that has restarted and finds no quorum.
-// An "undecided" command is in the member's log, but is not known to be committed.
+//
+// A restarted member may lack a change to the permissions for two reasons. With an "undecided change", its log has the
+// change, but the member does not know that it is committed. In a "repair", its disk has lost records. Either way, the
+// member cannot be sure that authentication is still off until it has caught up with a leader.
 
 const { unavailable } = grpcCodes
 /** The metadata with which a client accepts a response from the member's own state. */
@@ -22,6 +25,7 @@ async function restarted(cause: 'repair' | 'undecided change'): Promise<{ node: 
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
+  // Every read and write that needs the cluster fails with this error.
   node.replica.failure = noLeader
   node.replica.machine.hasCaughtUp = false
   node.replica.repairing = cause === 'repair'

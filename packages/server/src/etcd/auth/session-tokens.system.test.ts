@@ -5,6 +5,9 @@ import { accessAlone, callWith, finishLogin, type AccessAlone } from '../../../t
 
 // A simple token expires only after a TTL without any use. Here the TTL is one second. `loggedIn` gives an `Access`
 // with a fake clock, and root's token. Each `callerOf` counts as a use of the token.
+//
+// A login or a renewal is proposed to the log, and makes the token valid for 1,100 ms: the TTL and a tenth more. A use
+// proposes a renewal only if less than the TTL is left. A timer runs every 100 ms, for streams and failed renewals.
 
 /** Logs root in. `advance` moves the clock, and runs the timers that become due. */
 async function loggedIn(): Promise<AccessAlone & { token: string; advance: (ms: number) => void }> {
@@ -30,14 +33,14 @@ test('a simple token stays valid while it is used, and otherwise expires after i
   expect(access.callerOf(callWith({ token }))).toMatchObject({ user: 'root' })
   expect(proposed).toHaveLength(1)
 
-  // Each use is within the TTL of one second after the last, and proposes a renewal.
+  // Each use comes within the TTL after the last, and finds less than the TTL left. So it proposes a renewal.
   for (const idleMs of [400, 999, 999]) {
     controls.now += idleMs
     expect(access.callerOf(callWith({ token }))).toMatchObject({ user: 'root' })
   }
   expect(proposed).toHaveLength(1 + 3)
 
-  // A renewal grants the TTL and a tenth more.
+  // The last renewal runs out.
   controls.now += 1100
   expect(access.callerOf(callWith({ token }))).toBe(errors.invalidToken)
   expect(access.callerOf(callWith({ token: 'another' }))).toBe(errors.invalidToken)
@@ -51,7 +54,7 @@ test('a simple token does not expire while a stream has it open', async () => {
   advance(5000)
   expect(access.callerOf(stream)).toMatchObject({ user: 'root' })
 
-  // The stream's end is noticed within 100 ms, and the last renewal lasts for the TTL and a tenth more.
+  // The stream's end is noticed within 100 ms, and the last renewal lasts for another 1,100 ms.
   stream.isOver = true
   advance(1300)
   expect(access.callerOf(stream)).toBe(errors.invalidToken)

@@ -24,7 +24,16 @@ interface OpenCall {
  * and across restarts. The log and the snapshots hold only token hashes, which cannot be used to log in.
  *
  * The store keeps a _session_ for each token, whose ID is the token's hash. The session's field `until` is its expiry,
- * in Unix milliseconds. A token stays valid for at least the TTL after its last use on any member.
+ * in Unix milliseconds. A token stays valid for at least the TTL after its last use on any member. For example, with a
+ * TTL of 300 s and a slack of 30 s:
+ *
+ *     time    event                  `until`   why
+ *     0 s     login                  330 s     the TTL plus the slack
+ *     20 s    use                    330 s     a full TTL is still left, so nothing is proposed
+ *     100 s   use                    430 s     less than a TTL is left, so a renewal goes through the log
+ *     200 s   use without a quorum   430 s     the renewal fails
+ *
+ * After the last step, this member accepts the token until 500 s anyway (`localExpiries`), and retries the renewal.
  */
 export class SessionTokens {
   private readonly member: Pick<LocalMember, 'store' | 'submit'>

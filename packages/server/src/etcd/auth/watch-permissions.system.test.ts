@@ -2,9 +2,23 @@ import { expect, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import { enableAuth, nodeAndClient } from '../../../test/fixtures/auth/authenticated-node.ts'
 import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
+import type { LocalMember } from '../local-member.ts'
 
 // A watch needs permission to read its keys, and ends when that is revoked. `enableAuth` returns the tokens of root,
-// and of alice, who may read the keys from a to c.
+// and of alice, who may read the keys from a to c. A range excludes its end, and a stream numbers its watches from 0.
+
+/** Has root revoke alice's permission from a to c, and write the key b, without any event being delivered in between. */
+function revokeAndWriteAtOnce(member: LocalMember): void {
+  const asRoot = { type: 'caller', user: 'root', revision: member.store.users.revision } as const
+  const fromAToC = { key: Buffer.from('a'), rangeEnd: Buffer.from('c') }
+  const revocation = { type: 'users', change: { type: 'permissionRemove', role: 'alice', ...fromAToC } } as const
+  const put = putOf(Buffer.from('b'), Buffer.from('secret'))
+  const ignoreOutcome = { applied: () => {}, readable: () => {}, failed: () => {} }
+
+  // Operations that are submitted in the same tick form one command in the log.
+  member.submit({ ...asRoot, operation: revocation }, ignoreOutcome)
+  member.submit({ ...asRoot, operation: put }, ignoreOutcome)
+}
 
 test('revoking a permission cancels its watch before any later event, and other watches continue', async () => {
   const { node, client } = await nodeAndClient()
@@ -19,16 +33,9 @@ test('revoking a permission cancels its watch before any later event, and other 
   expect(await stream.next()).toMatchObject({ created: true })
   expect(await stream.next()).toMatchObject({ created: true, watchId: '1' })
 
-  // Revoke the wider permission and write a key that only it covers. Both happen in one tick, so that they form one
-  // command and no events are delivered in between.
-  const { etcd } = node
-  const caller = { type: 'caller', user: 'root', revision: etcd.member.store.users.revision } as const
-  const key = Buffer.from('a')
-  const rangeEnd = Buffer.from('c')
-  const revocation = { type: 'users', change: { type: 'permissionRemove', role: 'alice', key, rangeEnd } } as const
-  for (const operation of [revocation, putOf(Buffer.from('b'), Buffer.from('secret'))])
-    etcd.member.submit({ ...caller, operation }, { applied: () => {}, readable: () => {}, failed: () => {} })
+  revokeAndWriteAtOnce(node.etcd.member)
 
+  // Only the revoked permission covered b. So watch 1 is cancelled, and never gets the event for that key.
   const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied'
   expect(await stream.next()).toMatchObject({ watchId: '1', canceled: true, cancelReason })
 
