@@ -1,25 +1,20 @@
 import { aFunction, aPositiveNumber, checkValue, interruptible } from 'synod/internal/core'
-import { Code } from 'synod/internal/grpc'
 import {
   isReadOnly,
   isSerializable,
-  rangeOf,
   readDeleteRangeResponse,
   readPutResponse,
-  readRangeResponse,
   readTxnResponse,
   writeDeleteRange,
   writePut,
-  writeRange,
   writeTxn,
 } from 'synod/internal/wire'
-import type { ProtoWriter, PutRequest, RangeRequest, RangeResponse } from 'synod/internal/wire'
+import type { ProtoWriter, PutRequest } from 'synod/internal/wire'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
 import type { Cluster } from './cluster/cluster.ts'
 import type { Timeline } from './cluster/timeline.ts'
 import type { Entry } from './entry.ts'
-import { Rejected } from './errors.ts'
 import { follow, followRead } from './watches/follow.ts'
 import { bytesOf } from './keys.ts'
 import type { Bytes, Keys } from './keys.ts'
@@ -45,6 +40,7 @@ import type {
   TryLockOptions,
   WatchOptions,
 } from './options.ts'
+import { RangeReader } from './range-reader.ts'
 import { Registration } from './leases/registration.ts'
 import { deleteRequestOf, putRequestOf, requestOf } from './transaction-request.ts'
 import { deletedOf, outcomeOf, storedOf } from './transaction-response.ts'
@@ -57,7 +53,6 @@ import { holdersAndVacancies } from './locks/holders.ts'
 type PutFlags = Pick<PutRequest, 'prevKv' | 'ignoreValue' | 'ignoreLease'>
 
 const defaultTtlSeconds = 10
-const defaultPageSize = 1000
 
 /** As the `timeout` argument of `Cluster.ask`, undefined selects the timeout that was given to `connect`. */
 const useClientTimeout = undefined
@@ -80,6 +75,7 @@ export class Client implements AsyncDisposable {
   /**
    * Sends requests to the members. `cluster.ask` is for requests that are safe to repeat, and `cluster.change` is for
    * writes. Both take a gRPC path, a function that encodes the request, and a function that decodes the response.
+   * `timelines.checking` wraps a decoder, so that it notices a response from a recovered or replaced cluster.
    */
   private readonly cluster: Cluster
   private readonly leases: Leases
@@ -90,18 +86,20 @@ export class Client implements AsyncDisposable {
    */
   readonly namespace: Namespace
   private readonly locks: Locks
+  private readonly ranges: RangeReader
 
   constructor(cluster: Cluster, namespace: string = '') {
     this.cluster = cluster
     this.leases = new Leases(cluster)
     this.namespace = new Namespace(namespace)
     this.locks = new Locks(cluster, this.leases, this.namespace)
+    this.ranges = new RangeReader(cluster, this.namespace)
   }
 
   /** Reads one key. Returns undefined if the key does not exist. */
   async get(key: Bytes, options: Omit<GetOptions, 'limit'> = {}): Promise<Entry | undefined> {
     checkOptionsOf('get', options)
-    const { entries } = await this.readEntries(key, options)
+    const { entries } = await this.ranges.list(key, options)
     return entries[0]
   }
 
@@ -113,21 +111,13 @@ export class Client implements AsyncDisposable {
    */
   async list(keys: Keys, options: GetOptions = {}): Promise<Found & Written> {
     checkOptionsOf('list', options)
-    return this.readEntries(keys, options)
-  }
-
-  /** Despite its name, `Written` only adds the cluster's revision to a result, so reads use it too. */
-  private async readEntries(keys: Keys, options: GetOptions): Promise<Found & Written> {
-    const { kvs, count, header } = await this.sendRange(this.rangeRequest(keys, options), options.signal)
-    return { entries: kvs.map((kv) => this.namespace.entry(kv)), count, revision: header.revision }
+    return this.ranges.list(keys, options)
   }
 
   /** Counts the keys in a range, without transferring them. */
   async count(keys: Keys, options: Omit<GetOptions, 'limit' | 'keysOnly'> = {}): Promise<number> {
     checkOptionsOf('count', options)
-    const request = { ...this.rangeRequest(keys, options), countOnly: true }
-    const { count } = await this.sendRange(request, options.signal)
-    return count
+    return this.ranges.count(keys, options)
   }
 
   /**
@@ -138,52 +128,7 @@ export class Client implements AsyncDisposable {
    */
   async *pages(keys: Keys, options: PagesOptions = {}): AsyncGenerator<Found & Written, void, void> {
     checkOptionsOf('pages', options)
-    const { size = defaultPageSize, signal } = options
-    const request = this.rangeRequest(keys, { ...options, limit: size })
-
-    let page = await this.sendRange(request, signal)
-    // A _timeline_ is one unbroken sequence of revisions. Its `end` is set if the cluster is recovered or replaced.
-    const timeline = this.cluster.timelines.current
-    const { count } = page
-    // All pages are read at the revision that the caller has asked for, or else at that of the first response.
-    const revision = request.revision > 0 ? request.revision : page.header.revision
-    const resultOf = ({ kvs }: RangeResponse): Found & Written => ({
-      entries: kvs.map((kv) => this.namespace.entry(kv)),
-      count,
-      revision,
-    })
-
-    let next = startOfNextPage(page)
-    yield resultOf(page)
-
-    while (next !== undefined) {
-      page = await this.sendRange({ ...request, key: next, revision }, signal)
-      if (timeline.end !== undefined)
-        throw new Rejected(`${timeline.end.message}. Read the keys again`, Code.unavailable)
-
-      next = startOfNextPage(page)
-      yield resultOf(page)
-    }
-  }
-
-  private rangeRequest(keys: Keys, options: GetOptions): RangeRequest {
-    const { key, rangeEnd } = this.namespace.range(keys)
-    // In etcd's API, revision 0 means the newest revision, and limit 0 means no limit.
-    const { revision = 0, limit = 0, serializable = false, keysOnly = false } = options
-    return rangeOf(key, { rangeEnd, revision, limit, serializable, keysOnly })
-  }
-
-  /**
-   * Sends a range request, which is etcd's request for reading keys.
-   *
-   * `timelines.checking` wraps a decoder, so that it also checks the response for signs that the cluster was recovered
-   * or replaced, such as a revision that went backward. A _serializable_ read is not checked: one member answers it
-   * from its own state, which may simply lag behind.
-   */
-  private async sendRange(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
-    const encode = (out: ProtoWriter): void => writeRange(out, request)
-    const decode = request.serializable ? readRangeResponse : this.cluster.timelines.checking(readRangeResponse)
-    return this.cluster.ask('/etcdserverpb.KV/Range', encode, decode, useClientTimeout, signal)
+    yield* this.ranges.pages(keys, options)
   }
 
   /** Sets the value of a key. Rejects with `Rejected` if it was not applied, and with `Unknown` if it may have been. */
@@ -230,7 +175,7 @@ export class Client implements AsyncDisposable {
 
     const request = requestOf(transaction, this.namespace)
     const encode = (out: ProtoWriter): void => writeTxn(out, request)
-    // As in `sendRange`, a serializable read is not checked against the timeline, because its member may lag behind.
+    // A serializable read is not checked for a recovery, because its member may simply lag behind.
     const decode = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
 
     const path = '/etcdserverpb.KV/Txn'
@@ -285,7 +230,7 @@ export class Client implements AsyncDisposable {
     const { onChange, retry = false, signal } = options
 
     // The mirror reads all keys with `pages`, and then applies the changes from `watch`. If it cannot continue from
-    // there, for example because the timeline has ended, it reads the keys again.
+    // there, for example because a recovery has ended the _timeline_ (the history of revisions), it reads them again.
     const source: MirrorSource = {
       timeline: () => this.cluster.timelines.current,
       pages: (revision, stopSignal) => this.pages(keys, { revision, signal: stopSignal }),
@@ -456,14 +401,6 @@ export class Client implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close()
   }
-}
-
-/** Returns the first key of the page after this one, or undefined if this is the last page. */
-function startOfNextPage(page: RangeResponse): Uint8Array | undefined {
-  const last = page.more ? page.kvs.at(-1) : undefined
-  if (last === undefined) return undefined
-  // The smallest key after the last one is that key followed by a zero byte.
-  return Buffer.concat([last.key, Uint8Array.of(0)])
 }
 
 /** Separates etcd's flags from the documented options. `previous` is the documented name of `prevKv`. */

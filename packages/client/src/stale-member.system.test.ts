@@ -19,7 +19,6 @@ for (const { what, token } of [
     // The stale member accepts watches, but cannot reach a quorum.
     stale.replica.failure = noLeader
     const readAtStale = vi.spyOn(stale.replica, 'read')
-    const proxy = await movableProxyTo(current)
 
     const kv = connectForTest([current.url, stale.url])
     const lock = await kv.lock('job')
@@ -27,7 +26,7 @@ for (const { what, token } of [
     const watch = kv.watch('a', { from: 3 })
     await watch.next()
 
-    // The restart closes the watch's connection, and the watch fails over to the stale member. The client tries to
+    // The restart closes the watch's connection, and so the watch fails over to the stale member. The client tries to
     // confirm that member's history with a linearizable read, which fails.
     await current.restart()
     const next = watch.next()
@@ -37,13 +36,21 @@ for (const { what, token } of [
     await stale.restart()
     await connectForTest(current.url).put('a', '3')
     expect((await next).value).toMatchObject({ changes: [{ value: '3' }] })
-
-    // A serializable read from the stale member ends no lock or lease either.
-    const reader = connectForTest(proxy.url)
-    const lease = await reader.lease()
-    proxy.moveTo(stale)
-    await expect.poll(async () => reader.get('a', { serializable: true })).toMatchObject({ value: '1' })
     expect(lock.signal.aborted).toBe(false)
+  })
+
+  test(`a serializable read from ${what} ends no lease`, async () => {
+    const current = await startCluster({ token: 'current', puts: ['a=1', 'a=2'] })
+    const stale = await startCluster({ token, puts: ['a=1'] })
+    stale.replica.failure = noLeader
+    const proxy = await movableProxyTo(current)
+    const kv = connectForTest(proxy.url)
+    const lease = await kv.lease()
+
+    // The proxy's address now leads to the stale member, which still has the old value.
+    proxy.moveTo(stale)
+    await expect.poll(async () => kv.get('a', { serializable: true })).toMatchObject({ value: '1' })
+
     expect(lease.signal.aborted).toBe(false)
   })
 }

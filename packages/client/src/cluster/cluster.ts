@@ -1,18 +1,18 @@
 import { Code, GrpcError } from 'synod/internal/grpc'
 import type { ChannelTls, GrpcChannel } from 'synod/internal/grpc'
-import { ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
+import type { ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import { explained, isNoLeader, mayBeApplied, mayTryAnotherMember, requireLeader } from './member-errors.ts'
 import { Rejected, Unknown } from '../errors.ts'
 import type { WatchStream } from '../watches/watch-stream.ts'
 import type { Endpoint } from './endpoint.ts'
-import { firstResponse, keepAlivePath } from './first-response.ts'
 import { Hedge } from './hedge.ts'
-import { Login, isTokenRefusal } from './login.ts'
+import { Login } from './login.ts'
 import type { Credentials } from './login.ts'
 import { Members } from './members.ts'
 import type { ReadyEndpoints } from './ready-endpoints.ts'
+import { Sender, type Call } from './sender.ts'
 import { Timelines } from './timeline.ts'
-import { abortedCall, unlessAborted } from './unless-aborted.ts'
+import { abortedCall } from './unless-aborted.ts'
 
 export interface ClusterOptions {
   readonly endpoints: readonly Endpoint[]
@@ -30,15 +30,6 @@ export interface ChangeOptions {
   /** The text after "The outcome is unknown: " in the error. It says what may have happened. */
   readonly unknown?: string
   /** Cancels the call immediately. */
-  readonly signal?: AbortSignal | undefined
-}
-
-/** A request, and the decoder for its response. */
-interface Call<Answer> {
-  readonly path: string
-  readonly write: (out: ProtoWriter) => void
-  readonly read: (input: ProtoReader) => Answer
-  readonly metadata?: Metadata | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -69,7 +60,7 @@ export class Cluster {
   readonly timelines: Timelines = new Timelines()
   private readonly login: Login
   private readonly members: Members
-  private readonly writer = new ProtoWriter()
+  private readonly sender: Sender
   /** The deadline that all calls share, or undefined if each call has its own timeout. */
   private sharedDeadline: number | undefined
   /** The index of the member at which the next call of `readyChannel` begins its search. */
@@ -79,6 +70,7 @@ export class Cluster {
     this.options = options
     this.login = new Login(options.user)
     this.members = new Members(options, this.login)
+    this.sender = new Sender(this.members, this.login)
   }
 
   get endpoints(): readonly Endpoint[] {
@@ -174,7 +166,8 @@ export class Cluster {
     { metadata, unknown = writeUnknown, signal }: ChangeOptions = {},
   ): Promise<Answer> {
     try {
-      return await this.send(endpoint, { path, write, read, metadata, signal }, this.deadline - performance.now())
+      const call = { path, write, read, metadata, signal }
+      return await this.sender.send(endpoint, call, this.deadline - performance.now())
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error
       if (mayBeApplied(error)) throw outcomeUnknown(endpoint, error, unknown, signal)
@@ -210,10 +203,10 @@ export class Cluster {
     return endpoint
   }
 
-  /** Like `send`, but later calls prefer the member if it responds, and avoid it if it is unavailable. */
+  /** Sends a call to one member. Later calls prefer the member if it responds, and avoid it if it is unavailable. */
   private async sendAndRank<Answer>(endpoint: Endpoint, call: Call<Answer>, timeout: number): Promise<Answer> {
     try {
-      const answer = await this.send(endpoint, call, timeout)
+      const answer = await this.sender.send(endpoint, call, timeout)
       this.members.prefer(endpoint)
       return answer
     } catch (error) {
@@ -233,7 +226,7 @@ export class Cluster {
     return new Rejected(reasons.join('\n'), Code.unavailable)
   }
 
-  /** Sends the request to this member only. Rejects with a `GrpcError`. */
+  /** Like `ask`, but sends the request to this member only. Rejects with a `GrpcError`. */
   async askOne<Answer>(
     endpoint: Endpoint,
     path: string,
@@ -242,51 +235,7 @@ export class Cluster {
     timeout: number = this.deadline - performance.now(),
     metadata: Metadata = {},
   ): Promise<Answer> {
-    return this.send(endpoint, { path, write, read, metadata }, timeout)
-  }
-
-  /** Sends a call to one member, logging in first if necessary, and decodes the response. */
-  private async send<Answer>(
-    endpoint: Endpoint,
-    { path, write, read, metadata = {}, signal }: Call<Answer>,
-    timeout: number,
-  ): Promise<Answer> {
-    const deadline = performance.now() + timeout
-    // The token of the latest attempt. If the member refuses it, only that token is discarded, and not a newer one that
-    // a concurrent call has obtained meanwhile.
-    let token: string | undefined
-    const attempt = async (): Promise<Uint8Array> => {
-      const channel = this.members.connection(endpoint)
-      // A time limit must be positive, even if the deadline has just passed.
-      await unlessAborted(this.login.ensureLoggedIn(channel, Math.max(1, deadline - performance.now())), signal)
-      token = this.login.token
-
-      write(this.writer.reset())
-      const options = { timeout: Math.max(1, deadline - performance.now()), metadata, signal }
-      // A lease renewal is a streaming RPC, of which only the first response is needed.
-      if (path === keepAlivePath) return firstResponse(channel, path, this.writer.finish(), options)
-      return channel.unary(path, this.writer.finish(), options)
-    }
-
-    let response: Uint8Array
-    try {
-      response = await attempt()
-    } catch (error) {
-      if (!(error instanceof GrpcError && isTokenRefusal(error.message))) throw error
-      const canLogInAgain = this.login.discardToken(token)
-      if (!canLogInAgain) throw error
-
-      // The member rejected the token before it acted on the request, so resending is safe.
-      response = await attempt()
-    }
-
-    try {
-      return read(new ProtoReader(response))
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error
-      const mayHaveBeenSent = true
-      throw new GrpcError(Code.internal, `cannot decode the response to ${path}: ${error.message}`, mayHaveBeenSent)
-    }
+    return this.sender.send(endpoint, { path, write, read, metadata }, timeout)
   }
 
   /**

@@ -11,6 +11,12 @@ type Send<Answer> = (endpoint: Endpoint) => Promise<Answer>
  * One hedged request, for calls that are safe to repeat. The remaining time is divided equally among the members that
  * have not been tried. If a member has not responded within its share, the next one gets the request too, and the first
  * response counts. So a member that hangs leaves time for the others, while a slow one can still respond until the end.
+ *
+ * For example, with members a, b and c, and a timeout of 9 s:
+ *
+ *     0 s   a gets the request. Its share is 9 s / 3.
+ *     3 s   a has not responded, so b gets the request too. Its share is 6 s / 2.
+ *     4 s   a responds after all. That is the result, and the attempt at b is canceled.
  */
 export class Hedge<Answer> {
   /** The signal with which the caller can cancel the request. */

@@ -26,6 +26,12 @@ interface Outcome {
  * Members are tried in the given order, and move from `untried` to `connecting`. From there, each is either returned
  * by `next` or recorded in `failures`. A frozen member, which accepts connections but does not respond, stays in
  * `connecting` while the next one is tried beside it. It delays the call by one second, and never gets the request.
+ *
+ * For example, if a is frozen, b is down, and c works:
+ *
+ *     0 s   The search connects to a.
+ *     1 s   a's head start is over, so the search connects to b too. That fails, so b goes to `failures`.
+ *           The search connects to c, which responds. `next` returns c, while a is still in `connecting`.
  */
 export class ReadyEndpoints {
   private readonly untried: Endpoint[]
@@ -77,11 +83,7 @@ export class ReadyEndpoints {
 
     this.connectToNext()
     while (this.connecting.size > 0 && !isAborted()) {
-      // While another member could be tried, wait only for a head start, or for an equal part of the remaining time if
-      // that is shorter. Otherwise wait until the deadline.
-      const left = this.deadline - performance.now()
-      const waitMs = this.untried.length > 0 ? Math.min(headStartMs, left / this.remainingMembers) : left
-      const outcome = await firstOf([...this.connecting.values()], waitMs, signal)
+      const outcome = await firstOf([...this.connecting.values()], this.connectWaitMs(), signal)
       if (isAborted()) return undefined
 
       if (outcome === undefined) {
@@ -101,6 +103,15 @@ export class ReadyEndpoints {
 
     this.endSearch()
     return undefined
+  }
+
+  /**
+   * How long to wait for the members that are connecting. While another member could be tried, they get only a head
+   * start, or an equal part of the remaining time if that is shorter. Otherwise they have until the deadline.
+   */
+  private connectWaitMs(): number {
+    const left = this.deadline - performance.now()
+    return this.untried.length > 0 ? Math.min(headStartMs, left / this.remainingMembers) : left
   }
 
   /** Gives up on the members that are still connecting, and reports them as unresponsive. */

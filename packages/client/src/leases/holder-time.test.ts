@@ -5,12 +5,15 @@ import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 
 // Goal: the thread that renews leases estimates the clock of the thread that holds them, and is never ahead of it.
-// Method: a fake clock, and a holder whose clock has another origin.
+// Method: a fake clock, and a holder whose clock has another origin. The test plays both threads.
+//
+// `HolderTime` is that estimate. A `LeaseClock` keeps a lease's expiry time in `memory` that both threads share, and
+// its `left` is the number of milliseconds until then.
 
 const millisecond = 1_000_000n
 const hour = 3_600_000n * millisecond
 
-/** Fakes this thread's clock, and returns that of a holder whose origin is `offset` earlier. */
+/** Fakes the renewing thread's clock, and returns the holder's clock, which is `offset` nanoseconds ahead of it. */
 function holderClock(offset: bigint): () => bigint {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime'] })
   onTestFinished(() => void vi.useRealTimers())

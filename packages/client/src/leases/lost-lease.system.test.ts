@@ -20,7 +20,12 @@ test('a client whose lease expires while it waits for a lock keeps waiting, even
   const stop = new AbortController()
   let leases = 0
   const url = await startScriptedServer({
-    // The second grant meets an outage, and the fourth ends the test.
+    // The lock call must keep asking for leases:
+    //
+    //     grant 1   succeeds, but the client then loses its place in the queue (see `KV/Txn`)
+    //     grant 2   meets an outage, which a waiting client must outlast
+    //     grant 3   goes like the first
+    //     grant 4   aborts the call, which ends the test
     'Lease/LeaseGrant': (call) => {
       leases++
       if (leases === 4) stop.abort(new Error('enough'))

@@ -69,18 +69,10 @@ export class RenewalThread {
         return
       }
 
-      // The only other report is that the thread is ready.
+      // The only other report is that the thread is ready. From now on, it does not keep the process alive.
       isReady = true
-      // From now on, the thread alone does not keep the process alive.
       worker.unref()
-
-      // The worker's clock may have another origin, so the worker estimates this thread's clock from the readings sent
-      // to it, and uses the one that has arrived quickest. A delayed reading makes leases seem shorter. Each lease
-      // comes with a reading, and this extra one gives the worker two to choose from for the first lease.
-      this.sendTime()
-
-      // After a restart, the new thread must take over the existing leases.
-      for (const [id, lease] of this.leases) this.sendLease(id, lease)
+      this.sendAllLeases()
       resolve()
     })
 
@@ -99,14 +91,26 @@ export class RenewalThread {
       this.worker = undefined
       this.started = undefined
 
-      // Restart the thread only if it had become ready. One that failed while starting would fail again. Without a
-      // thread, the leases expire, which is safe: each lease's own timer on this thread still aborts its signal on
-      // time.
-      if (isReady && this.leases.size > 0) this.start().catch(() => undefined)
-      // If the thread had become ready, the promise is already resolved, and this has no effect.
-      reject(new Error(`the lease renewal thread did not start: ${exitReason}`))
+      // A thread that failed while starting would fail again, so it is not restarted.
+      if (isReady) this.restartIfNeeded()
+      else reject(new Error(`the lease renewal thread did not start: ${exitReason}`))
     })
     return promise
+  }
+
+  /**
+   * Replaces a thread that has died. If that fails, the leases expire. That is safe, because each lease has its own
+   * timer on the main thread, which still aborts its signal on time.
+   */
+  private restartIfNeeded(): void {
+    if (this.leases.size > 0) this.start().catch(() => undefined)
+  }
+
+  /** Lets a new thread take over the existing leases. */
+  private sendAllLeases(): void {
+    // Each lease is sent with a reading of the clock. This extra one gives the worker two to choose from at the start.
+    this.sendTime()
+    for (const [id, lease] of this.leases) this.sendLease(id, lease)
   }
 
   /** Has the thread renew the lease until `drop` is called. */
@@ -131,6 +135,10 @@ export class RenewalThread {
     this.post({ type: 'keep', id, seconds, clusterId, generation, memory: clock.memory })
   }
 
+  /**
+   * Sends a reading of this thread's clock. The worker's clock may have another origin, so the worker estimates ours
+   * from the reading that has arrived quickest. A reading that was delayed by 5 ms makes leases seem 5 ms shorter.
+   */
   private sendTime(): void {
     this.post({ type: 'time', now: process.hrtime.bigint() })
   }

@@ -113,12 +113,37 @@ class Renewal {
 
     const sentAt = this.clock.now()
     const { signal } = this.stopped
-    let nextRenewalMs = retryPauseMs
-    let hasMetOtherCluster = false
+    const response = await this.sendRenewal(left, signal)
+    if (signal.aborted) return
 
-    // An endpoint may now belong to a different cluster, whose response says nothing about this lease. The decoder
-    // reports such a member as unavailable, so that the call moves on to the other endpoints. If none of those
-    // responds either, the `catch` below concludes from `hasMetOtherCluster` that the cluster has been replaced.
+    if (response === 'no response') {
+      this.timer = this.scheduleRenewal(retryPauseMs)
+      return
+    }
+    if (response === 'other cluster')
+      return this.reportLost('the cluster was recovered or replaced: its ID has changed')
+
+    const { ttl, header } = response
+    if (ttl <= 0) return this.reportLost('the cluster reports that it expired or was revoked')
+    // A cluster that was recovered from reverted disks may still have the lease, but not all of its keys.
+    if (isFromLaterGeneration(header, this.generation))
+      return this.reportLost('the cluster was recovered from reverted volumes')
+
+    this.clock.renewed(sentAt, ttl)
+    this.timer = this.scheduleRenewal(this.interval(ttl))
+  }
+
+  /**
+   * Sends a renewal to the cluster that granted the lease. If none of its members serves it, the result is
+   * 'other cluster' if an endpoint has responded with another cluster's ID, and otherwise 'no response'.
+   */
+  private async sendRenewal(
+    timeout: number,
+    signal: AbortSignal,
+  ): Promise<LeaseAnswer | 'other cluster' | 'no response'> {
+    let hasMetOtherCluster = false
+    // Another cluster's response says nothing about this lease. The decoder reports such a member as unavailable, so
+    // that `ask` moves on to the other endpoints.
     const read = (input: ProtoReader): LeaseAnswer => {
       const answer = readLeaseAnswer(input)
       if (!isFromOtherCluster(answer.header, this.clusterId)) return answer
@@ -129,23 +154,11 @@ class Renewal {
 
     try {
       const write = (out: ProtoWriter): void => writeLeaseId(out, this.id)
-      const { ttl, header } = await this.cluster.ask(keepAlivePath, write, read, left, signal)
-      if (signal.aborted) return
-      if (ttl <= 0) return this.reportLost('the cluster reports that it expired or was revoked')
-      // A cluster that was recovered from reverted disks may still have the lease, but not all of its keys.
-      if (isFromLaterGeneration(header, this.generation))
-        return this.reportLost('the cluster was recovered from reverted volumes')
-
-      this.clock.renewed(sentAt, ttl)
-      nextRenewalMs = this.interval(ttl)
+      return await this.cluster.ask(keepAlivePath, write, read, timeout, signal)
     } catch (error) {
-      // `Rejected` usually means an outage. The renewal is then tried again after `retryPauseMs`.
       if (!(error instanceof Rejected)) throw error
-      if (signal.aborted) return
-      if (hasMetOtherCluster) return this.reportLost('the cluster was recovered or replaced: its ID has changed')
+      return hasMetOtherCluster ? 'other cluster' : 'no response'
     }
-
-    this.timer = this.scheduleRenewal(nextRenewalMs)
   }
 
   private reportLost(why: string): void {

@@ -3,11 +3,8 @@ import { Worker } from 'node:worker_threads'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { OneNode } from '../../../server/test/fixtures/one-node.ts'
 import { wayTo } from '../../../server/test/fixtures/way-to.ts'
-import { Cluster } from '../cluster/cluster.ts'
 import { connect, LeaseLost } from '../api/index.ts'
 import type { Client } from '../api/index.ts'
-import { LeaseClock } from '../leases/lease-clock.ts'
-import { Lease } from '../leases/lease.ts'
 
 // A lock is a key attached to a lease of `ttl` seconds. If either may be gone, the lock's `signal` must abort before
 // the next client acquires the lock. A blocked event loop alone must not lose it.
@@ -54,32 +51,6 @@ test('pitfall G4: a client whose lease ended while it waited gets the lock only 
   expect((await kv.get(next.key))?.lease).not.toBe(waiter.lease)
   expect((await kv.list({ prefix: 'C' })).entries.map(({ key }) => key)).toEqual([next.key])
   await next.release()
-})
-
-test('pitfall G4: after a pause, the signal shows that the lock is lost before any timer fires', () => {
-  // The lease needs a cluster, but this test makes no calls.
-  const cluster = new Cluster({ endpoints: [], timeout: 1 })
-  const checks = [
-    (signal: AbortSignal) => expect(signal.aborted).toBe(true),
-    (signal: AbortSignal) => expect(() => signal.throwIfAborted()).toThrow(LeaseLost),
-  ]
-
-  // Each check gets a new lease, so that it is the first to read the clock after the pause.
-  for (const expectAborted of checks) {
-    const clock = new LeaseClock()
-    // The lease was renewed just now, for 600 seconds.
-    clock.renewed(process.hrtime.bigint(), 600)
-    const leaseId = 1n
-    const { signal } = new Lease(cluster, leaseId, clock, () => undefined)
-    signal.throwIfAborted()
-    expect(signal.aborted).toBe(false)
-
-    // Move the lease's end into the past, as a long pause would.
-    new BigInt64Array(clock.memory).fill(0n)
-
-    expectAborted(signal)
-    expect(signal.reason).toBeInstanceOf(LeaseLost)
-  }
 })
 
 test('a partitioned holder is notified before the next client acquires the lock', async () => {

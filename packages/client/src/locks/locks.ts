@@ -116,14 +116,18 @@ export class Locks {
    * Waits in the lock's queue. An expired lease costs the client its place, so it then joins again with a new lease.
    * Returns undefined if `stop` is aborted first.
    *
-   * Without `retryAtStart`, errors are thrown at first, so that a wrong address or too short a TTL is noticed. That
-   * changes once the client has lost a place in the queue, which proves that it was able to join. From then on, outages
-   * and lost leases are always retried.
+   * Without `retryAtStart`, early errors are thrown, so that the caller notices a wrong address or too short a TTL:
+   *
+   *                                           at first    once a place in the queue was lost
+   *     no member responds to the join        throws      retries after a pause
+   *     the lease expires before it is used   throws      retries
+   *     the lease expires in the queue        retries     retries
+   *
+   * With `retryAtStart`, the last column applies from the beginning.
    */
   private async waitInQueue(claim: Claim, retryAtStart: boolean): Promise<Held | undefined> {
     let mayRetry = retryAtStart
-    // This wrapper notices a lease that is lost in the queue. The loop below cannot tell that from a lease that expired
-    // before the client could join, because both throw `LeaseLost`.
+    // The table's last two rows both throw `LeaseLost`. Only in the last one does the error come from `takeTurn`.
     const tryForLock: typeof takeTurn = async (cluster, lease, options) => {
       try {
         return await takeTurn(cluster, lease, options)

@@ -3,7 +3,8 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { Compacted } from '../errors.ts'
 import { isOutage } from '../cluster/retry.ts'
 import type { Timeline } from '../cluster/timeline.ts'
-import { MemberWatch, type Changes } from './member-watch.ts'
+import type { Changes } from './change-queue.ts'
+import { MemberWatch } from './member-watch.ts'
 import { WatchPosition } from './watch-position.ts'
 import type { Followed, WatchStream } from './watch-stream.ts'
 
@@ -83,16 +84,10 @@ async function* changesOf(
     if (!isStopped()) throw error
   }
 
-  // Without a limit on failover, wait for the first member too. Otherwise an outage at the start is an error.
-  const firstPauseMs = 0
-  const firstStream =
-    failoverTimeout === Infinity
-      ? nextStream(cluster, firstPauseMs, failoverTimeout, signal)
-      : cluster.watchStream(signal)
-  let stream = await firstStream.catch(ignoreIfStopped)
+  let stream = await firstStream(cluster, failoverTimeout, signal).catch(ignoreIfStopped)
 
   // Each iteration uses one member. There is no stream after an abort.
-  for (let isFirstWatch = true; stream !== undefined; isFirstWatch = false) {
+  for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
     signal?.addEventListener('abort', stop)
@@ -101,7 +96,6 @@ async function* changesOf(
     try {
       // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
       const header = await watch.created()
-      const isResumed = !isFirstWatch
       const isUsable =
         header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped))
       if (isUsable === true) {
@@ -129,6 +123,14 @@ async function* changesOf(
     const pause = watch.isSuspended ? 0 : pauseMs
     stream = await nextStream(cluster, pause, failoverTimeout, signal).catch(ignoreIfStopped)
   }
+}
+
+/** Gets the stream for the first watch. An outage at this point is an error, unless failover has no time limit. */
+function firstStream(cluster: Cluster, failoverTimeout: number, signal: AbortSignal | undefined): Promise<WatchStream> {
+  if (failoverTimeout !== Infinity) return cluster.watchStream(signal)
+
+  const initialPauseMs = 0
+  return nextStream(cluster, initialPauseMs, failoverTimeout, signal)
 }
 
 /**

@@ -1,22 +1,12 @@
 import { Code, GrpcError } from 'synod/internal/grpc'
-import type { ResponseHeader, WatchedEvent, WatchResponse } from 'synod/internal/wire'
+import type { ResponseHeader, WatchResponse } from 'synod/internal/wire'
 import { mayTryAnotherMember } from '../cluster/member-errors.ts'
 import { Compacted, Rejected } from '../errors.ts'
 import { isTokenRefusal } from '../cluster/login.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
 import type { Timeline } from '../cluster/timeline.ts'
+import { ChangeQueue, type Changes } from './change-queue.ts'
 import type { Followed, Watcher, WatchStream } from './watch-stream.ts'
-
-/** The events of complete revisions, in order. If there are none, nothing has changed up to `revision`. */
-export interface Changes {
-  readonly events: readonly WatchedEvent[]
-  readonly revision: number
-}
-
-/** How many bytes may be queued for a watch's consumer before the watch is suspended. */
-const queuedBytesMax = 1024 * 1024
-/** Roughly the memory of a decoded response or event, beyond its encoded size. */
-const overheadBytes = 256
 
 /**
  * The watch at one member. It is a queue between the stream, which calls `take` with each response, and the consumer,
@@ -35,13 +25,7 @@ export class MemberWatch implements Watcher {
   /** The header of the latest response. */
   private header: ResponseHeader | undefined
   private timeline: Timeline | undefined
-  /** A member splits a large response into fragments. These are the events so far of one that is incomplete. */
-  private partialEvents: WatchedEvent[] = []
-  /** The memory that `partialEvents` takes. */
-  private partialBytes = 0
-  /** The changes that the consumer has not asked for yet, oldest first. */
-  private readonly queue: { readonly changes: Changes; readonly bytes: number }[] = []
-  private queuedBytes = 0
+  private readonly queue = new ChangeQueue()
   private isOver = false
   /** The error that the consumer gets after the queued changes. Undefined if another watch may continue instead. */
   private failure: Error | undefined
@@ -85,17 +69,16 @@ export class MemberWatch implements Watcher {
 
   /** Waits for the next changes. Returns undefined when this watch has ended, and another one should continue. */
   async next(): Promise<Changes | undefined> {
-    while (this.queue.length === 0 && !this.isOver) await this.waitForWake()
+    while (this.queue.isEmpty && !this.isOver) await this.waitForWake()
     const oldest = this.queue.shift()
     if (oldest === undefined && this.failure !== undefined) throw this.failure
-    this.queuedBytes -= oldest?.bytes ?? 0
-    return oldest?.changes
+    return oldest
   }
 
   /** Ends the watch, and discards the queued changes. */
   readonly stop = (): void => {
     this.timeline?.listeners.delete(this.stop)
-    this.queue.length = 0
+    this.queue.clear()
     this.end(undefined)
   }
 
@@ -120,7 +103,7 @@ export class MemberWatch implements Watcher {
 
   /** Handles a response that confirms the watch, or carries events or a progress notification. */
   private accept(response: WatchResponse, encodedBytes: number): void {
-    const { header, events, created } = response
+    const { header, created } = response
     this.header = header
     this.timeline?.record(header)
 
@@ -132,28 +115,16 @@ export class MemberWatch implements Watcher {
     }
 
     // The consumer has fallen behind. Drop this response, which the next watch will receive again.
-    if (this.queuedBytes >= queuedBytesMax) {
+    if (this.queue.isFull) {
       this.isSuspended = true
       this.end(undefined)
       return
     }
 
-    for (const event of events) this.partialEvents.push(event)
-    this.partialBytes += encodedBytes + overheadBytes * (events.length + 1)
-    // Hold the events back until the last fragment, so that the consumer never sees only part of a revision.
-    if (response.fragment) return
+    const completed = this.queue.add(response, encodedBytes)
+    if (completed === undefined) return
 
-    // A response without events is a progress notification, whose header says how far nothing has changed.
-    const changes = {
-      events: this.partialEvents,
-      revision: this.partialEvents.at(-1)?.kv.modRevision ?? header.revision,
-    }
-    this.queue.push({ changes, bytes: this.partialBytes })
-    this.queuedBytes += this.partialBytes
-    this.partialEvents = []
-    this.partialBytes = 0
-
-    this.nextRevision = Math.max(this.nextRevision, changes.revision + 1)
+    this.nextRevision = Math.max(this.nextRevision, completed.revision + 1)
     this.wake()
   }
 

@@ -120,20 +120,26 @@ export class Mirror implements AsyncDisposable {
       }
 
       // `timeline.end` is set if the cluster has been recovered or replaced. The old revisions then mean nothing.
-      if (timeline.end !== undefined) await pause(signal, recoveryGraceMs)
-      timeline = await this.resynchronize(timeline.end === undefined ? correctAt : currentRevision)
+      if (timeline.end === undefined) {
+        timeline = await this.resynchronize(correctAt)
+      } else {
+        await pause(signal, recoveryGraceMs)
+        timeline = await this.resynchronize(currentRevision)
+      }
     }
   }
 
   /**
    * Reads the range again after the watch has ended, and brings the copy in line with it. Returns the timeline to watch
-   * next, or undefined if the mirror is closed first. There are three cases:
+   * next, or undefined if the mirror is closed first.
    *
-   * - The range at `revision` equals the copy. The next watch continues from there, and `onChange` misses no change.
-   * - `revision` is `currentRevision`, or the cluster no longer has it. The range is read as it is now, and `onChange`
-   *   gets the net difference as one batch.
-   * - The range at `revision` differs from the copy, so the cluster's history was replaced. The method starts over with
-   *   `currentRevision`.
+   * If the copy was correct at revision 100, the mirror first reads the range as of 100. There are three cases:
+   *
+   * - The result equals the copy. The next watch continues from 101, and `onChange` misses no change.
+   * - The cluster no longer has revision 100. `load` reads the range as it is now instead, and `onChange` gets the net
+   *   difference as one batch.
+   * - The result differs from the copy, so revision 100 now belongs to another history. The mirror reads the range
+   *   again as it is now, and `onChange` gets the net difference.
    */
   private async resynchronize(revision: number): Promise<Timeline | undefined> {
     const retry = true

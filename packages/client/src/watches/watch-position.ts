@@ -14,6 +14,14 @@ import type { Followed } from './watch-stream.ts'
  * It cannot if the cluster has been recovered or replaced in the meantime, because the same revision numbers then stand
  * for other changes. The client models that with timelines: a timeline is one unbroken history of revisions, and it
  * ends when the client notices a recovery.
+ *
+ * Suppose that a watch has reported `a=1` at revision 100, and then loses its connection. Before it continues at 101,
+ * it reads from the cluster:
+ *
+ *     the cluster has another ID                     it was replaced
+ *     the cluster is at revision 80                  it was recovered from a backup
+ *     it is at 120, but `a` was not 1 at 100         it was recovered, and has had other writes since
+ *     it is at 120, and `a` was 1 at 100             the history is intact, and the watch continues
  */
 export class WatchPosition {
   /** The first revision that has not been reported. 0 means from now on. */

@@ -158,10 +158,10 @@ export class WatchStream {
     if (oldest === undefined) return
 
     const [askedId, watcher] = oldest
-    // A response that is both `created` and `canceled` is a refusal.
-    const { watchId, canceled } = response
-    if (!canceled && watchId !== askedId) {
-      // The server assigns its own IDs. Such a server may also respond out of order, so stop pipelining.
+    const isRefusal = response.canceled
+    const serverChoosesIds = !isRefusal && response.watchId !== askedId
+    if (serverChoosesIds) {
+      // Such a server may also respond out of order, so stop pipelining.
       this.pipelines = false
       this.owner.idsIgnored()
       // If several requests are in flight, this response may belong to any of them. End the stream, so that all its
@@ -173,18 +173,21 @@ export class WatchStream {
     }
 
     this.creating.delete(askedId)
-    if (this.watchers.has(watcher)) {
-      if (!canceled) {
-        this.watchers.set(watcher, watchId)
-        this.byId.set(watchId, watcher)
-      }
-      // The response has no events, so its size does not count toward the watcher's queue.
-      watcher.take(response, 0)
-    } else if (!canceled) {
-      // The watcher was removed while its request was in flight.
-      this.cancel(watchId)
+    // The watcher may have been removed while its request was in flight.
+    const isWanted = this.watchers.has(watcher)
+    if (!isRefusal) {
+      if (isWanted) this.route(response.watchId, watcher)
+      else this.cancel(response.watchId)
     }
+    // The response has no events, so its size does not count toward the watcher's queue.
+    if (isWanted) watcher.take(response, 0)
     this.sendCreates()
+  }
+
+  /** Passes later responses with this ID to the watcher. */
+  private route(id: bigint, watcher: Watcher): void {
+    this.watchers.set(watcher, id)
+    this.byId.set(id, watcher)
   }
 
   /** Ends the stream, and makes the client prefer another member. */

@@ -1,6 +1,7 @@
-import { spawn } from 'node:child_process'
+import { spawn, type ChildProcess } from 'node:child_process'
 import { Socket } from 'node:net'
 import { startTimeout } from 'synod/internal/runtime'
+import { finishesWithin } from '../base/output/finishes-within.ts'
 import { hasProcessGroups, killProcessTree } from '../base/process-tree.ts'
 
 /** This many characters from the end of the command's error output are kept for the log. */
@@ -28,14 +29,34 @@ export async function runBackupCommand(
   const detached = hasProcessGroups()
   const child = spawn(command, { shell: true, detached, env, stdio: ['ignore', 'ignore', 'pipe'] })
 
-  return new Promise((resolve, reject) => {
-    let errorOutput = ''
-    // The first reason why the command failed. After a timeout, this says so, instead of "was killed by SIGKILL".
-    let firstFailure: string | undefined
+  let errorOutput = ''
+  // There is no pipe if the process could not be created.
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    errorOutput = (errorOutput + text).slice(-errorOutputMax)
+  })
+  const pipeClosed = new Promise((resolve) => void child.once('close', resolve))
 
-    /** Kills the command. The promise settles later, in `onEnd`, when the process has exited. */
-    const kill = (failure: string): void => {
-      firstFailure ??= failure
+  const failure = await waitForExit(child, timeoutMs, signal)
+  if (failure === undefined) return
+
+  // The end of the error output may still be in the pipe. Wait for the pipe to close, but only briefly, because a
+  // background process may hold it open.
+  await finishesWithin(errorOutputWaitMs, pipeClosed)
+  const details = errorOutput.trim() === '' ? '' : `: ${errorOutput.trim()}`
+  throw new Error(`--backup-command ${failure}${details}`)
+}
+
+/**
+ * Waits for the command to exit, and kills it on a timeout or abort. Returns why it failed, or undefined if it
+ * succeeded. Rejects only if it cannot be killed.
+ */
+async function waitForExit(child: ChildProcess, timeoutMs: number, signal: AbortSignal): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    // Why `kill` was called. The error then says "was interrupted", for example, instead of "was killed by SIGKILL".
+    let killReason: string | undefined
+
+    const kill = (reason: string): void => {
+      killReason ??= reason
       try {
         if (child.pid !== undefined) killProcessTree(child.pid)
       } catch (error) {
@@ -53,32 +74,13 @@ export async function runBackupCommand(
       // A background process, such as a shared SSH connection, may keep the pipe open. That must not keep the member's
       // process alive.
       if (child.stderr instanceof Socket) child.stderr.unref()
-
-      firstFailure ??= failure
-      if (firstFailure === undefined) {
-        resolve()
-        return
-      }
-
-      // The end of the error output may still be in the pipe. Wait for the pipe to close, but only briefly, because a
-      // background process may hold it open.
-      const fail = (): void => {
-        clearTimeout(waitTimer)
-        const details = errorOutput.trim() === '' ? '' : `: ${errorOutput.trim()}`
-        reject(new Error(`--backup-command ${firstFailure}${details}`))
-      }
-      const waitTimer = setTimeout(fail, errorOutputWaitMs)
-      child.once('close', fail)
+      resolve(killReason ?? failure)
     }
 
     child.on('error', (error) => onEnd(`cannot be run: ${error.message}`))
     child.on('exit', (code, killedBy) => {
       if (code === null) onEnd(`was killed by ${killedBy}`)
       else onEnd(code === 0 ? undefined : `exited with code ${code}`)
-    })
-    // There is no pipe if the process could not be created.
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      errorOutput = (errorOutput + text).slice(-errorOutputMax)
     })
   })
 }

@@ -45,6 +45,33 @@ export async function saveBackup(
   }
 }
 
+/**
+ * Closes the database if a backup stalls. A write that hangs cannot be interrupted, so the writer might never get to
+ * close the database itself.
+ */
+class Watchdog {
+  private readonly database: StoreDatabase
+  private readonly timer = startTimeout(() => this.closeDatabase(), stalledMs)
+  private isClosed = false
+
+  constructor(database: StoreDatabase) {
+    this.database = database
+  }
+
+  /** Restarts the timer after a step of the backup. Throws if that step took so long that the database is closed. */
+  recordProgress(): void {
+    if (this.isClosed) throw new Error(`a write took longer than ${stalledMs / 1000} s`)
+    this.timer.refresh()
+  }
+
+  /** Stops the timer, and closes the database unless it is closed already. */
+  closeDatabase(): void {
+    clearTimeout(this.timer)
+    if (!this.isClosed) this.database.close()
+    this.isClosed = true
+  }
+}
+
 /** Writes the database and its checksum piece by piece. Always closes `database`, even while a write hangs. */
 async function writeDatabase(
   database: StoreDatabase,
@@ -52,18 +79,10 @@ async function writeDatabase(
   reserve: (bytes: number) => Promise<void>,
   signal: AbortSignal,
 ): Promise<SavedFile> {
-  // A write that hangs cannot be interrupted, so the `finally` below might never run. A watchdog timer then closes the
-  // database instead. After each step, `checkProgress` throws if that has happened, and otherwise restarts the timer.
-  const view = { isClosed: false }
-  const close = (): void => {
-    if (!view.isClosed) database.close()
-    view.isClosed = true
-  }
-  const watchdog = startTimeout(close, stalledMs)
+  const watchdog = new Watchdog(database)
   const checkProgress = (): void => {
     signal.throwIfAborted()
-    if (view.isClosed) throw new Error(`a write took longer than ${stalledMs / 1000} s`)
-    watchdog.refresh()
+    watchdog.recordProgress()
   }
 
   try {
@@ -96,8 +115,7 @@ async function writeDatabase(
     const digest = hash.update(checksum).digest('hex')
     return { revision: database.revision, bytes: database.size + checksum.length, digest }
   } finally {
-    clearTimeout(watchdog)
-    close()
+    watchdog.closeDatabase()
   }
 }
 

@@ -12,8 +12,11 @@ import { BackupSpace } from './backup-space.ts'
 
 /**
  * Saves three backups, and then simulates a small disk. With `isShared`, the disk also has the member's data, and some
- * space must stay free for the member. `capacity.backups` is how many backups fit besides that space, at first 3.5. A
- * negative capacity means that the member would lack space even without any backups.
+ * space must stay free for the member. `capacity.backups` is how many backups fit besides that space:
+ *
+ *     3.5 (at first)   the three backups fit, but a fourth does not
+ *     0                the three backups take space that the member needs
+ *     negative         the member would lack space even without any backups
  */
 async function onSmallDisk({
   isShared,

@@ -31,6 +31,9 @@ interface Disk {
  * The member has an "allowance", which is the size that its data directory may reach. The part of the allowance that it
  * does not use yet must stay free. The allowance follows the store's current size and not its quota, because many disks
  * are smaller than a full store would need.
+ *
+ * For example, a store of 100 MiB has an allowance of 3 × 100 + 512 = 812 MiB. If its data directory takes 300 MiB,
+ * then 512 MiB must stay free. A new backup of 100 MiB on the same disk needs 612 MiB of free space.
  */
 export class BackupSpace {
   private readonly backups: BackupDirectory

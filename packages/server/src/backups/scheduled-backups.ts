@@ -11,6 +11,7 @@ import { runBackupCommand } from './backup-command.ts'
 import { BackupDirectory, type Backup } from './backup-directory.ts'
 import { saveBackup, verifyBackup, type SavedFile } from './backup-file.ts'
 import { BackupMount } from './backup-mount.ts'
+import { BackupSchedule } from './backup-schedule.ts'
 import { BackupSpace } from './backup-space.ts'
 import { openConfirmedState } from './confirmed-state.ts'
 
@@ -53,6 +54,7 @@ export class ScheduledBackups {
   private readonly mount: BackupMount
   /** Deletes old backups when the disk is short of space. */
   private readonly space: BackupSpace
+  private readonly schedule: BackupSchedule
   private readonly log: Logger
   private readonly now: () => number
   private readonly createdAt: number
@@ -74,10 +76,6 @@ export class ScheduledBackups {
   private lastListing: ListedBackup[] = []
   /** Whether the last attempt to free space has failed. Only the first of a series of failures is logged. */
   private isFreeingSpaceFailing = false
-  /** How long to wait if the next attempt at a backup fails. */
-  private retryMs = minuteMs
-  /** The next backup is due `waitMs` after the time `since`. Undefined until the directory has been read. */
-  private schedule: { readonly since: number; readonly waitMs: number } | undefined
 
   constructor(
     member: LocalMember,
@@ -91,6 +89,7 @@ export class ScheduledBackups {
     this.directory = new BackupDirectory(settings.directory, name, member.identity.cluster, now)
     this.mount = new BackupMount(settings.directory, dataDirectory)
     this.space = new BackupSpace(this.directory, { directory: dataDirectory, store: () => member.store }, log)
+    this.schedule = new BackupSchedule(settings.intervalMs)
     this.log = log
     this.now = now
     this.createdAt = now()
@@ -119,8 +118,7 @@ export class ScheduledBackups {
    * start, so that a backup does not count as overdue just because the member was down.
    */
   get dueAt(): number {
-    const scheduled = this.schedule === undefined ? 0 : this.schedule.since + this.schedule.waitMs
-    return Math.max(scheduled, this.createdAt)
+    return Math.max(this.schedule.dueAt, this.createdAt)
   }
 
   /**
@@ -154,7 +152,7 @@ export class ScheduledBackups {
 
   private async freeSpace(): Promise<void> {
     // Until there is a schedule, the directory may not have been created yet.
-    if (this.schedule === undefined) return
+    if (!this.schedule.isKnown) return
 
     try {
       await this.fileWork.run(async () => this.space.releaseForMember())
@@ -166,26 +164,13 @@ export class ScheduledBackups {
   }
 
   private async backUpIfDue(): Promise<void> {
-    const { intervalMs } = this.settings
     const began = this.now()
     try {
-      // The first run derives the schedule from the existing files. Without a backup, one is due at once.
-      if (this.schedule === undefined) {
-        await this.prepareDirectory()
-        this.lastSuccess = (await this.fileWork.run(async () => this.directory.newestTime(began))) ?? 0
-        // `prepareDirectory` may have reported a hung mount, which has now responded.
-        this.lastError = undefined
-        this.schedule = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
-      }
-
-      // If the clock was set back to before `since`, the wait could become very long, so a backup is due at once.
-      const { since, waitMs } = this.schedule
-      const isStillWaiting = began >= since && began < since + waitMs
-      if (isStillWaiting) return
+      if (!this.schedule.isKnown) await this.resumeSchedule(began)
+      if (!this.schedule.isDue(began)) return
 
       await this.backUp(began)
-      this.schedule = { since: began, waitMs: intervalMs }
-      this.retryMs = minuteMs
+      this.schedule.succeeded(began)
       this.lastError = undefined
     } catch (error) {
       if (this.stopController.signal.aborted)
@@ -194,12 +179,17 @@ export class ScheduledBackups {
     }
   }
 
-  /** Records a failed attempt. The wait before the next one doubles each time, up to the backup interval. */
-  private scheduleRetry(error: unknown): void {
-    const waitMs = Math.min(this.retryMs, this.settings.intervalMs)
-    this.schedule = { since: this.now(), waitMs }
-    this.retryMs = 2 * waitMs
+  /** Derives the schedule from the existing files, after the member has started. */
+  private async resumeSchedule(now: number): Promise<void> {
+    await this.prepareDirectory()
+    this.lastSuccess = (await this.fileWork.run(async () => this.directory.newestTime(now))) ?? 0
+    // `prepareDirectory` may have reported a hung mount, which has now responded.
+    this.lastError = undefined
+    this.schedule.resume(this.lastSuccess)
+  }
 
+  private scheduleRetry(error: unknown): void {
+    const waitMs = this.schedule.failed(this.now())
     this.failures++
     this.lastError = messageOf(error)
     const lastSuccess = this.lastSuccess === 0 ? 'never' : new Date(this.lastSuccess).toISOString()

@@ -1,53 +1,12 @@
-import type { Command, Option } from 'commander'
-import { takesValue } from '../config/options.ts'
+import type { Command } from 'commander'
+import { entriesOf, type CommandEntry, type Flag, type Word } from './completion-table.ts'
 
 // Generates the scripts that `synod completion` prints. Each script contains a table of all commands and their flags,
-// so that pressing Tab starts no process. When it runs, a script does three things:
+// so that pressing Tab starts no process. For `synod lease grant --<Tab>`, a script does three things:
 //
-// 1. It finds the command typed so far, such as ` lease grant`, and keeps that path in its variable `at`.
+// 1. It finds the command typed so far, and keeps that path, ` lease grant`, in its variable `at`.
 // 2. It looks up that path in the table, to get the command's subcommands and flags.
 // 3. It offers the flag's values if the previous word is a flag that takes one, and otherwise subcommands or flags.
-
-/** Something that the shell may offer: a subcommand, a fixed argument or a flag. */
-interface Word {
-  readonly word: string
-  readonly description: string
-}
-
-interface Flag extends Word {
-  /** The possible values. Undefined if the flag takes none, and empty if it takes any. */
-  readonly values: readonly string[] | undefined
-}
-
-/** A command, and what may come after it. */
-interface CommandEntry {
-  /** The subcommands that lead here, each after a space, such as ` lease grant`. Empty for the root. */
-  readonly path: string
-  /** The subcommands and fixed arguments. */
-  readonly words: readonly Word[]
-  readonly flags: readonly Flag[]
-}
-
-const help: Flag = { word: '--help', description: 'Show this help', values: undefined }
-
-/** Flattens the tree of commands: returns this command's entry, and then those of all its subcommands. */
-function entriesOf(command: Command, path: string): CommandEntry[] {
-  const { commands, options, registeredArguments } = command
-  const words = [
-    ...commands.map((subcommand) => ({ word: subcommand.name(), description: subcommand.description() })),
-    ...registeredArguments.flatMap(({ argChoices = [] }) => argChoices.map((word) => ({ word, description: '' }))),
-  ]
-  const flags = [...options.filter(({ hidden }) => !hidden).map(flagOf), help]
-  return [
-    { path, words, flags },
-    ...commands.flatMap((subcommand) => entriesOf(subcommand, `${path} ${subcommand.name()}`)),
-  ]
-}
-
-function flagOf(option: Option): Flag {
-  const { long, description, argChoices = [] } = option
-  return { word: long ?? '', description, values: takesValue(option) ? argChoices : undefined }
-}
 
 /** A `case` pattern for bash and zsh that matches the path of any subcommand, such as `' lease'|' lease grant'`. */
 function subcommandPattern(entries: readonly CommandEntry[]): string {

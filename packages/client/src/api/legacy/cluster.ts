@@ -10,7 +10,7 @@ export { /** @deprecated Use `LeaseLost` from `@synod/client`. */ LeaseLost } fr
 export { /** @deprecated Use `Rejected` from `@synod/client`. */ Rejected } from '../../errors.ts'
 export { /** @deprecated Use `Unknown` from `@synod/client`. */ Unknown } from '../../errors.ts'
 export { /** @deprecated Use `Client.watch` from `@synod/client`. */ follow } from '../../watches/follow.ts'
-export { /** @deprecated Use `Client.watch` from `@synod/client`. */ type Changes } from '../../watches/member-watch.ts'
+export { /** @deprecated Use `Client.watch` from `@synod/client`. */ type Changes } from '../../watches/change-queue.ts'
 export { /** @deprecated Internal, with no public replacement. */ prefixEnd } from '../../keys.ts'
 export { /** @deprecated Use `Client.lease` from `@synod/client`. */ Leases } from '../../leases/leases.ts'
 export { /** @deprecated Use `Lease` from `@synod/client`. */ type Lease } from '../../leases/lease.ts'

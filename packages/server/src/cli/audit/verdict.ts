@@ -49,24 +49,36 @@ export interface Verdict {
 export function verdictOn(journals: readonly Journal[], cluster: string, keys: Keys): Verdict {
   const groups = new Map(journals.flatMap((journal) => [...journal.groups]))
 
-  // An `Audit` looks for contradictions among the votes whose signatures `verify` accepts.
-  const runAudit = (records: readonly Durable[], verify: Verify): Audit => {
+  const runAudit: RunAudit = (records, verify) => {
     const audit = new Audit({ env: { verify, digest: nativeDigest }, options: { instance: cluster }, groups })
     for (const record of records) audit.add(record)
     return audit
   }
 
-  // Run one audit for each key, with a `verify` that ignores the claimed signer and accepts only this key. Any
-  // contradiction that is found was then signed by the key's owner.
+  return { liars: findFaultyMembers(journals, keys, runAudit), ...classifyVoters(journals, keys, runAudit) }
+}
+
+/** Looks for contradictions among the votes whose signatures `verify` accepts. */
+type RunAudit = (records: readonly Durable[], verify: Verify) => Audit
+
+/**
+ * Runs one audit for each key, which ignores the claimed signer and accepts only signatures by this key. Any
+ * contradiction that is found was then signed by the key's owner.
+ */
+function findFaultyMembers(journals: readonly Journal[], keys: Keys, runAudit: RunAudit): FaultyMember[] {
   const allRecords = journals.flatMap(({ records }) => records)
-  const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
+  return keys.names.toSorted().flatMap((name): FaultyMember[] => {
     const byThisKey: Verify = (_, statement, signature) => keys.verify(name, statement, signature)
     const [found] = runAudit(allRecords, byThisKey).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })
+}
 
-  // The audits above cannot see a member whose key is missing from the signers file. To find such members, audit each
-  // journal once more, and accept a signature by any of the keys.
+/**
+ * Finds out which voters have a key in the signers file, because `findFaultyMembers` cannot see the others. This audits
+ * each journal once more, and accepts a signature by any of the keys.
+ */
+function classifyVoters(journals: readonly Journal[], keys: Keys, runAudit: RunAudit): Omit<Verdict, 'liars'> {
   const byAnyKey: Verify = (_, statement, signature) =>
     keys.names.some((name) => keys.verify(name, statement, signature))
   const haveVoted = new Set<NodeId>()
@@ -80,5 +92,5 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
     }
   }
 
-  return { liars, withKey: [...withKey], withoutKey: [...haveVoted].filter((id) => !withKey.has(id)) }
+  return { withKey: [...withKey], withoutKey: [...haveVoted].filter((id) => !withKey.has(id)) }
 }

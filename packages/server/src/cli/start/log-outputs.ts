@@ -1,7 +1,8 @@
 import { isatty } from 'node:tty'
 import type { Logger } from 'synod/internal/core'
 import { CommandError, messageOf } from '../../base/exit.ts'
-import { checkAppendable, LazySink, standardOutput } from '../../base/output/destinations.ts'
+import { checkAppendable, LazySink } from '../../base/output/destinations.ts'
+import { standardOutput } from '../../base/output/standard-streams.ts'
 import { LogQueue } from '../../base/output/log-queue.ts'
 import { Output } from '../../base/output/output.ts'
 

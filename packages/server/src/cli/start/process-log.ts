@@ -1,6 +1,6 @@
 import { hasMember } from 'synod/internal/runtime'
 import type { StartOptions } from '../../config/start-settings.ts'
-import { queueStandardError } from '../../base/output/destinations.ts'
+import { queueStandardError } from '../../base/output/standard-streams.ts'
 import { checkLogOutputs, logDestinations } from './log-outputs.ts'
 import { createLogger, type ServerLogger } from './logging.ts'
 
