@@ -45,22 +45,25 @@ describe('malformed and unusual input', () => {
     expect(readPut(new ProtoReader(bytes))).toMatchObject(put)
   })
 
-  test('every truncation of a message is an error or a shorter message, never a read beyond its end', () => {
-    const whole = encode('TxnRequest', {
-      compare: [{ key: Uint8Array.of(1, 2), value: Uint8Array.of(3) }],
-      success: [
-        { requestPut: { key: Uint8Array.of(7), value: new Uint8Array(200) } },
-        { requestTxn: { success: [{ requestRange: { key: Uint8Array.of(1) } }] } },
-      ],
-    })
+  test('a truncated message is refused, unless it ends between two of its fields', () => {
+    const compare = [{ key: Uint8Array.of(1, 2), value: Uint8Array.of(3) }]
+    const put = { requestPut: { key: Uint8Array.of(7), value: new Uint8Array(200) } }
+    const nested = { requestTxn: { success: [{ requestRange: { key: Uint8Array.of(1) } }] } }
+    const whole = encode('TxnRequest', { compare, success: [put, nested] })
 
+    const acceptedLengths: number[] = []
     for (let length = 0; length < whole.length; length++) {
       try {
         readTxn(new ProtoReader(whole.subarray(0, length)))
+        acceptedLengths.push(length)
       } catch (error) {
         expect(error).toBeInstanceOf(WireError)
       }
     }
+
+    const endOfCompare = encode('TxnRequest', { compare }).length
+    const endOfPut = encode('TxnRequest', { compare, success: [put] }).length
+    expect(acceptedLengths).toEqual([0, endOfCompare, endOfPut])
   })
 
   test('random bytes are read or refused', () => {

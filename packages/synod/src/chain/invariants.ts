@@ -1,9 +1,3 @@
-// Invariants that the simulator checks for all blockchains. An invariant's `watch` is called once per run. It returns a
-// function that is called after each event at a node, and that describes a violation or returns undefined.
-//
-// Two lists in a node's state matter here, and both start at height 1. `applied` has the blocks of the chain that the
-// node follows now, and ends with its head. `decided` has the IDs of the blocks that it has declared final.
-
 import type { Invariant, NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
 import type { ChainBlock, ChainState } from './chain.ts'

@@ -111,6 +111,7 @@ test('a plan produces the same events in Chromium and Node.js', async () => {
     expect(firstDifference(run.steps, steps, run.nodes), run.name).toBe(undefined)
   }
 
+  expect(inBrowser.map(({ hash }) => hash)).toEqual(inNode.map(({ hash }) => hash))
   expect(inBrowser.map(({ violation }) => violation)).toEqual(inNode.map(({ violation }) => violation))
 })
 

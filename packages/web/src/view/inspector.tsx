@@ -1,8 +1,3 @@
-// The panels of free play that show a member's state and the messages in flight, with the buttons that act on them.
-//
-// All panels get the same three props. `player` holds the recorded run (`record`) and the moment that is shown (`at`).
-// `session` holds the selected member and the opened message. `change` runs an action and redraws the page.
-
 import type { JSX } from 'preact'
 import type { Look } from '../recording/lens.ts'
 import type { Fields } from '../recording/message.ts'

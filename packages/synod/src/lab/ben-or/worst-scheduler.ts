@@ -1,15 +1,3 @@
-// Adversarial message schedulers for Ben-Or's randomized consensus. They measure how many rounds the algorithm needs
-// with each kind of coin, when the order of messages is as bad as it can be.
-//
-// There are n participants, of which f may be faulty. In each round, a participant _reports_ its bit, and then
-// _proposes_ the bit that had a majority of the reports, or '?' if neither had. Each of these steps is an _exchange_ of
-// votes. Depending on the proposals that it sees, the participant then decides, adopts a proposed bit, or tosses a
-// coin. A _private_ coin is each participant's own, and a _common_ coin shows all of them the same result.
-//
-// The schedulers run the production class in a `ManualWorld`. There a message stays in `world.underWay` until the
-// scheduler delivers it. The class's method `propose` gives a participant its input bit, and is not the proposal of a
-// round.
-
 import { defaultBenOrOptions, thresholdsOf, type BenOrOptions } from '../../protocols/ben-or/index.ts'
 import { benOrWorld, handOverVotes, leadingValue, leadingValueLast, opposite, voteOf } from './ben-or-world.ts'
 

@@ -1,14 +1,3 @@
-// A program can write its own consensus engine, or read the fields of a built-in one. The engine interface has changed
-// in two ways since it was released, and either change would break such a program:
-//
-// 1. The field `standing` became `status`. Within it, `parting` became `removedPeers`, and `stranded` became
-//    `unrepairable`.
-// 2. An engine that tolerates lying nodes (a Byzantine engine) used to keep its extra methods in an object named
-//    `distrust`. Now it declares a `faultModel`, and has those methods itself (see `ByzantineEngine`).
-//
-// This file converts in both directions. `currentEngine` lets today's Synod run an old engine. `standingOf` and
-// `distrustOf` let an old program read today's engines. A "member" is a field or a method here, and not a node.
-
 import type * as current from '../../../core/index.ts'
 import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId, WithLater } from '../../../core/index.ts'
 
