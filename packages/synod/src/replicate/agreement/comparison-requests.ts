@@ -19,8 +19,6 @@ interface RequestsParts {
 const pauseMaxMs = 1000
 /** How many characters of state are digested in a millisecond. An urgent digest is computed at full speed. */
 const digestedPerMs = { background: 250, urgent: 10_000 }
-/** A time infinitely long ago. A pause that began then is over, so the next request is due at once. */
-const longAgo = -Infinity
 
 /** Estimates how many milliseconds a digest takes, from the size of the state in this member's last one. */
 export function estimateDigestMs({ own }: Pick<Reporter, 'own'>, speed: 'background' | 'urgent'): number {
@@ -52,8 +50,8 @@ export class ComparisonRequests {
   private readonly alarm: Alarm
   /** The number of commands in the settled state. While the state has that number, there is no need to ask. */
   private settledCommands: number | undefined
-  /** When the pause before the next request began. Undefined if no pause is running. */
-  private pauseBeganAt: number | undefined
+  /** The pause before the next request. It is `skipped` if that request is to go out at once. */
+  private pause: 'not-begun' | { readonly beganAt: number } | 'skipped' = 'not-begun'
   private isAsking = false
 
   constructor(parts: RequestsParts) {
@@ -68,17 +66,17 @@ export class ComparisonRequests {
 
   /** Like `checkSoon`, but does nothing during a pause or a request, since the end of either leads to a check. */
   checkSoonIfIdle(): void {
-    if (this.pauseBeganAt === undefined && !this.isAsking) this.alarm.soon()
+    if (this.pause === 'not-begun' && !this.isAsking) this.alarm.soon()
   }
 
   /** Lets the next request go out without a pause. */
   skipPause(): void {
-    this.pauseBeganAt = longAgo
+    this.pause = 'skipped'
   }
 
   /** Makes the pause start over, unless `skipPause` was called. */
   restartPause(): void {
-    if (this.pauseBeganAt !== longAgo) this.pauseBeganAt = undefined
+    if (this.pause !== 'skipped') this.pause = 'not-begun'
   }
 
   /** Stops the requests for as long as the state has this number of commands. */
@@ -116,32 +114,37 @@ export class ComparisonRequests {
   }
 
   private askIfDue(): void {
-    const { member, machine, reporter, catchUp, state } = this.parts
+    const { member, machine, catchUp } = this.parts
     if (this.isAsking) return
     if (!catchUp.isComplete || !this.needsComparison) {
-      this.pauseBeganAt = undefined
+      this.pause = 'not-begun'
       return
     }
 
     const now = member.now()
-    this.pauseBeganAt ??= now
+    if (this.pause === 'not-begun') this.pause = { beganAt: now }
 
     // A new request would discard the digest in progress.
     if (machine.digests.isComputing) return
 
-    // The request of a member that serves no calls is urgent.
-    const digestMs = estimateDigestMs(reporter, state.allows.calls ? 'background' : 'urgent')
-    const pauseMs = Math.min(pauseMaxMs, member.electionTimeout) + digestMs
-    // Followers pause twice as long, so usually only the leader asks.
-    const due = this.pauseBeganAt + (member.status.leading ? pauseMs : 2 * pauseMs)
+    const due = this.pause === 'skipped' ? now : this.pause.beganAt + this.pauseMs
     if (now >= due) void this.ask()
     else this.alarm.at(due)
+  }
+
+  private get pauseMs(): number {
+    const { member, reporter, state } = this.parts
+    // The request of a member that serves no calls is urgent.
+    const digestMs = estimateDigestMs(reporter, state.allows.calls ? 'background' : 'urgent')
+    const leaderPauseMs = Math.min(pauseMaxMs, member.electionTimeout) + digestMs
+    // Followers pause twice as long, so usually only the leader asks.
+    return member.status.leading ? leaderPauseMs : 2 * leaderPauseMs
   }
 
   private async ask(): Promise<void> {
     const { member, reporter, state } = this.parts
     this.isAsking = true
-    this.pauseBeganAt = undefined
+    this.pause = 'not-begun'
 
     // Catch up first, because the rest of the log may already contain the comparison that this member needs.
     const hasCaughtUp = await reporter.catchUp()

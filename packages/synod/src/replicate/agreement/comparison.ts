@@ -1,4 +1,4 @@
-import type { FaultModel, Index, Logger } from '../../core/index.ts'
+import type { FaultModel, Logger } from '../../core/index.ts'
 import type { Digest, ReplicatedMachine } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import type { CatchUp } from '../catch-up.ts'
@@ -6,13 +6,14 @@ import type { LocalMember } from '../local-member.ts'
 import { nameIn } from '../names.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
-import { ComparisonRequests, estimateDigestMs, peersRespondToCompare } from './comparison-requests.ts'
+import { ComparisonRequests, peersRespondToCompare } from './comparison-requests.ts'
 import { DivergedHalt } from './diverged-halt.ts'
 import type { Hints } from './hints.ts'
 import { LoggedReports } from './logged-reports.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { ComputedReport, Reporter } from './reporter.ts'
+import { ServingGate } from './serving-gate.ts'
 import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Tally } from './tally.ts'
 
 interface ComparisonParts {
@@ -33,12 +34,6 @@ interface ComparisonParts {
 }
 
 /**
- * Under PBFT, a faulty member can push the others' reports out of the state with its own, so a confirmation may never
- * come. A restarted member therefore waits for one only this many election timeouts.
- */
-const byzantineElectionTimeouts = 5
-
-/**
  * Compares this member's state with those of the others, and halts the member if it differs from the majority. That
  * happens if `apply` is not deterministic, mutates a state, or is a version that treats commands differently.
  *
@@ -53,11 +48,11 @@ const byzantineElectionTimeouts = 5
  *    - a `Difference` if a majority has another state (`outvoted`), or no state has a majority (`split`).
  *      `DivergedHalt` then halts the member.
  *
- * `Quarantine` remembers two facts across restarts:
+ * `ServingGate` keeps the member from serving calls while it waits for a confirmation.
  *
- * - A _doubt_: the state was disputed, or is being repaired. The member serves no calls until a majority confirms it.
- * - A _copy_: the state came from a peer's snapshot. It agrees with that peer even if both are wrong. So a majority
- *   that needs copies makes the state only _likely_ to be right, and the silent voters get some time to object.
+ * A state that came from a peer's snapshot is a _copy_, which agrees with that peer even if both are wrong. Suppose
+ * that c has copied a's state, and b has not reported yet. Then a and c are a majority, but b could still object. So
+ * the state is only _likely_ to be right, and is confirmed once b has been silent for an election timeout.
  *
  * Some behavior depends on `rules.comparisonOnRequest`. That rule is on once the whole cluster has been upgraded to a
  * release that understands `compare` notes.
@@ -71,21 +66,7 @@ export class Comparison {
   private readonly reports: LoggedReports
   private readonly requests: ComparisonRequests
   private readonly divergedHalt: DivergedHalt
-
-  // Whether the member may serve
-
-  /** True after a start, and after a peer's snapshot, until the state is confirmed or the member begins to serve. */
-  private isUnproven = true
-  /** When the replica entered the state `comparing`. Infinity in any other state. */
-  private comparingSince = Infinity
-  /**
-   * Only a comparison after this index can end a doubt, or prove the state. It is Infinity until the member has caught
-   * up, so that the old comparisons in a replayed log do not count.
-   */
-  private doubtedThrough: Index = Infinity
-
-  // Judging
-
+  private readonly gate: ServingGate
   private readonly judgeAlarm: Alarm
   /** The array of reports that `judge` last saw. A new report replaces the array, so `!==` detects it. */
   private lastJudgedReports: readonly Digest[] | undefined
@@ -99,6 +80,7 @@ export class Comparison {
     this.requests = new ComparisonRequests(parts)
     this.divergedHalt = new DivergedHalt(parts)
     this.judgeAlarm = member.alarm(() => this.judge())
+    this.gate = new ServingGate(parts, this.judgeAlarm)
 
     signals.noteDecided.on(({ index, note }) => {
       if (note.type === 'compare') machine.digests.request(index, note.isUrgent)
@@ -119,10 +101,7 @@ export class Comparison {
       this.requests.restartPause()
       this.judge()
     })
-    // Only the first catch-up after a start or a snapshot counts: it replaces the Infinity.
-    reporter.caughtUp.on((index) => {
-      this.doubtedThrough = Math.min(this.doubtedThrough, index)
-    })
+    reporter.caughtUp.on((index) => this.gate.caughtUp(index))
     // Even if this member needs no further comparison, two peers that differ may wait for its report.
     reporter.lost.on(() => {
       this.requests.markUnsettled()
@@ -132,13 +111,7 @@ export class Comparison {
 
   /** The state that the replica must stay in until a majority confirms its data, or undefined if it may serve. */
   get requiredState(): 'comparing' | 'disputed' | 'repairing' | undefined {
-    const { quarantine, machine } = this.parts
-    // While a peer's release cannot compare, a doubt could never end, so it is ignored.
-    if (quarantine.doubt !== undefined && peersRespondToCompare(this.parts))
-      return quarantine.doubt === 'repairing' ? 'repairing' : 'disputed'
-
-    const { rules, commands } = machine.state
-    return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
+    return this.gate.requiredState
   }
 
   /** Returns likely causes, to append to a message about a divergence. */
@@ -164,11 +137,8 @@ export class Comparison {
   }
 
   private onStateChanged(): void {
-    const { state, member } = this.parts
-    if (state.allows.calls) this.isUnproven = false
-
-    this.comparingSince = state.name === 'comparing' ? member.now() : Infinity
-    if (state.name !== 'comparing') return
+    this.gate.stateChanged()
+    if (this.parts.state.name !== 'comparing') return
 
     this.requests.skipPause()
     this.requests.checkSoon()
@@ -192,8 +162,7 @@ export class Comparison {
 
     if (rules.comparisonOnRequest && commands > 0 && !faultModel.isByzantine) {
       quarantine.markCopy()
-      this.isUnproven = true
-      this.doubtedThrough = Infinity
+      this.gate.requireNewConfirmation()
       this.likelySince = undefined
       this.requests.markUnsettled()
       this.requests.skipPause()
@@ -223,7 +192,7 @@ export class Comparison {
 
   /** Compares the reports in the log with this member's digest. Runs whenever either of them changes. */
   private judge(): void {
-    const { member, machine, guard, quarantine, reporter } = this.parts
+    const { member, machine, reporter } = this.parts
     const { self, status } = member
     const { voters } = status.committedMembership
     const { own } = reporter
@@ -231,19 +200,19 @@ export class Comparison {
 
     // The log may have reports of this member on a state that it has since thrown away, in a repair or at a restart.
     // Those say nothing about its present state, so they are left out.
-    const discardedThrough = quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
+    const { discardedThrough } = this.gate
     const reports = this.reports.all().filter((report) => report.member !== self || report.index > discardedThrough)
     const difference = findDifference(reports, self, own, voters)
     const tally = own && tallyOf(reports, self, own, voters)
 
     if (difference !== undefined) {
       if (!this.divergedHalt.mustWait(difference, tally))
-        return member.enter(() => this.divergedHalt.haltForDifference(difference, tally, this.isUnproven))
+        return member.enter(() => this.divergedHalt.haltForDifference(difference, tally, this.gate.isUnproven))
       this.judgeAlarm.after(retryMs)
     }
 
     if (own !== undefined && tally !== undefined) member.enter(() => this.actOnTally(own, tally))
-    this.serveIfByzantineWaitIsOver()
+    this.gate.openIfByzantineWaitIsOver()
   }
 
   /** Confirms or disputes this member's state, as the reports suggest, and decides whether to ask again. */
@@ -262,7 +231,7 @@ export class Comparison {
 
     // Stop asking once a majority has reported on this state, and the log has this member's matching report. A member
     // in doubt must go on asking until it gets a comparison that is recent enough to end the doubt.
-    const isRecentEnough = quarantine.doubt === undefined || own.index > this.doubtedThrough
+    const isRecentEnough = quarantine.doubt === undefined || this.gate.isRecent(own.index)
     const hasMajorityReported = 2 * (same.length + different.length) > voters
     if (isRecentEnough && ownReportInLog === 'same' && hasMajorityReported) this.requests.markSettled(own.commands)
 
@@ -281,7 +250,7 @@ export class Comparison {
   }
 
   private confirm({ index, commands }: ComputedReport, { different }: Tally): void {
-    const { member, machine, guard, quarantine, signals, log } = this.parts
+    const { member, machine, signals } = this.parts
     this.sharedCommands = commands
     this.sharedAt = member.now()
 
@@ -289,46 +258,23 @@ export class Comparison {
     // commands that they could not reproduce.
     if (different.length > 0) machine.requestSnapshot(index)
 
-    if (index > this.doubtedThrough) {
-      // Once the repair has ended, `judge` must still leave out this member's reports on its old state.
-      if (quarantine.doubt === 'repairing') guard.discardReports(this.doubtedThrough)
-      if (quarantine.doubt !== undefined) log.info('a majority has confirmed this member’s state')
-      quarantine.confirm()
-      this.isUnproven = false
-    }
+    this.gate.confirm(index)
     signals.progressed.emit()
   }
 
   /** Suspends calls, because a peer has another state and no majority has decided between the two. */
   private dispute({ index, isCopy }: ComputedReport, { different }: Tally): void {
     const { quarantine, signals, log } = this.parts
-    // The objection may arrive after the wait for objections has ended and the copy mark was removed. Put the mark
-    // back.
+    // A late objection may arrive after the copy mark was removed, so the mark is set again.
     if (isCopy) quarantine.markCopy()
     if (quarantine.doubt !== undefined) return
 
-    // From now on, a majority in this comparison or in a later one ends the doubt.
-    this.doubtedThrough = index - 1
-    quarantine.suspect()
+    this.gate.dispute(index)
     signals.progressed.emit()
 
     const names = different.map(nameIn).join(', ')
     log.error(
       `this member’s state at index ${index} differs from that of ${names}: waiting for a majority${this.hint()}`,
     )
-  }
-
-  /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineElectionTimeouts`. */
-  private serveIfByzantineWaitIsOver(): void {
-    const { member, reporter, faultModel, signals, log } = this.parts
-    if (!faultModel.isByzantine) return
-
-    const digestMs = estimateDigestMs(reporter, 'background')
-    const until = this.comparingSince + byzantineElectionTimeouts * member.electionTimeout + digestMs
-    if (member.now() < until) return this.judgeAlarm.at(until)
-
-    log.warn('the members have not completed a comparison in time: this member serves without one')
-    this.isUnproven = false
-    signals.progressed.emit()
   }
 }

@@ -46,7 +46,7 @@ export class DivergedHalt {
 
   /** Whether the member must keep running for now, although it differs. */
   mustWait({ type, index }: Difference, tally: Tally | undefined): boolean {
-    const { member, guard, quarantine } = this.parts
+    const { member, guard } = this.parts
     const now = member.now()
     this.differsSince ??= now
 
@@ -54,15 +54,19 @@ export class DivergedHalt {
     const stopsAll = type === 'split' && peersRespondToCompare(this.parts)
     if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
 
-    // Only this member's own report in the log makes the peers prepare a snapshot for its repair.
-    const isOutvotedBeforeReporting =
-      tally !== undefined && tally.logged === undefined && 2 * tally.different.length > tally.voters
-    const awaitsOwnReport =
-      isOutvotedBeforeReporting && quarantine.doubt !== 'repairing' && peersRespondToCompare(this.parts)
-
+    const awaitsOwnReport = tally !== undefined && this.owesReport(tally)
     // The members may also be voting on a command at which `apply` has thrown. If that command is the cause of the
     // difference, the verdict identifies it, and a restart is enough to repair the state.
     return (awaitsOwnReport || guard.awaitsVerdict) && now < this.differsSince + delayMaxMs
+  }
+
+  /**
+   * Whether a majority differs from this member, whose own report is not in the log yet. It should still send that
+   * report, because only then do the peers prepare a snapshot for its repair.
+   */
+  private owesReport({ logged, different, voters }: Tally): boolean {
+    const isOutvotedBeforeReporting = logged === undefined && 2 * different.length > voters
+    return isOutvotedBeforeReporting && this.parts.quarantine.doubt !== 'repairing' && peersRespondToCompare(this.parts)
   }
 
   /**
@@ -92,7 +96,7 @@ export class DivergedHalt {
     const mayBeDueToNewCode = hasChangedInRestart || hasNeverServed
     if (machine.hasSaved || !mayBeDueToNewCode) return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
-    // With the second sign, the report in the log may describe the wrong state, and the next start must ignore it.
+    // If the member has merely never served, its logged report may describe the wrong state. The next start ignores it.
     if (!hasChangedInRestart) guard.discardReports(member.applied)
     // After its restart, the member serves no calls until a majority confirms its state.
     quarantine.suspect()

@@ -1,8 +1,7 @@
-import { DiskError, Malformed, Writer, type Halt, type Index, type Milliseconds, type Ports } from '../../core/index.ts'
+import { DiskError, Malformed, Writer, type Halt, type Index, type Ports } from '../../core/index.ts'
 import type { CodeSums, Thrown } from '../../machine/index.ts'
+import { BackgroundSync } from './background-sync.ts'
 import { fileName, readRecords, writeFileHeader, writeRecord, type FileRecord } from './outcome-records.ts'
-
-const syncEvery: Milliseconds = 1000
 
 export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
 
@@ -11,8 +10,11 @@ export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly
  * `OutcomeGuard` owns it, and identifies a command by its number in the order of application.
  *
  * The file covers one range of commands without gaps, and lists only the rejected ones. All others in the range were
- * applied. It has a head record, one record for each rejection, and a _progress record_ with the end of the range. A
- * write usually begins where the progress record is. It puts any new rejections there, and then a new progress record.
+ * applied. A write usually begins at the last record, the _progress record_, and replaces it. Here, the commands 11 to
+ * 20 have run, of which 14 was rejected. Then 21 to 25 run, and 23 is rejected:
+ *
+ *     before:  head (after 10) | rejected 14 | progress (through 20)
+ *     after:   head (after 10) | rejected 14 | rejected 23 | progress (through 25)
  *
  * A change becomes durable in two steps:
  *
@@ -40,8 +42,8 @@ export class OutcomeFile {
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
   private readonly out = new Writer(256)
+  private readonly sync: BackgroundSync
 
-  // Step 1: writing.
   /** Whether the file has all changes, at least in the page cache. */
   private isWritten = true
   /** The rejected commands that the next write must append. */
@@ -52,21 +54,13 @@ export class OutcomeFile {
    */
   private appendPoint: { readonly offset: number; readonly checksum: number } | undefined
 
-  // Step 2: syncing.
-  /** Set by each write, and cleared when `maintain` begins a sync. */
-  private needsSync = false
-  private isSyncing = false
-  /** Whether the directory has been synced since the file was created. */
-  private hasDurableName = false
-  /** `maintain` does nothing before this time. */
-  private nextSync: Milliseconds = 0
-
-  /** Set if either step has failed. Nothing is written until `maintain` tries again. */
+  /** Set if a write or a sync has failed. Nothing is written until `maintain` tries again. */
   private hasFailed = false
 
   constructor(ports: OutcomePorts, halt: (reason: Halt) => void) {
     this.ports = ports
     this.halt = halt
+    this.sync = new BackgroundSync(fileName, ports, (error) => this.failed(error))
   }
 
   /** Reads the file, if there is one. `done` gets the reason why the member cannot start, if any. */
@@ -226,48 +220,26 @@ export class OutcomeFile {
     const error = this.ports.disk.write(fileName, offset, out.control.subarray(0, out.length))
     if (error !== undefined) return this.failed(error)
     this.isWritten = true
-    this.needsSync = true
+    this.sync.noteWrite()
   }
 
   /** Writes the changes, and begins to sync them at once. The syncs finish even if the member halts. */
   flush(): void {
     this.write()
-    if (!this.isWritten) return
-
-    const synced = (error: DiskError | undefined): void => {
-      if (error !== undefined) this.failed(error)
-    }
-    this.ports.disk.sync(fileName, synced)
-    this.ports.disk.syncDirectory(synced)
+    if (this.isWritten) this.sync.beginNow()
   }
 
   get isDurable(): boolean {
-    return this.isWritten && !this.needsSync && !this.isSyncing
+    return this.isWritten && this.sync.isComplete
   }
 
   /** Called until `isDurable` is true: syncs the file, and repeats a write that failed. */
   maintain(): void {
-    const { disk, clock } = this.ports
-    if (this.isSyncing || clock.now() < this.nextSync) return
+    if (!this.sync.mayBegin) return
 
     this.hasFailed = false
     this.write()
-    if (!this.needsSync) return
-
-    this.nextSync = clock.now() + syncEvery
-    this.needsSync = false
-    this.isSyncing = true
-
-    const synced = (error: DiskError | undefined): void => {
-      this.isSyncing = false
-      if (error === undefined) this.hasDurableName = true
-      else this.failed(error)
-    }
-    disk.sync(fileName, (error) => {
-      // After the first successful sync of the file, its name in the directory must be made durable too.
-      if (error === undefined && !this.hasDurableName) disk.syncDirectory(synced)
-      else synced(error)
-    })
+    this.sync.beginIfNeeded()
   }
 
   /**
@@ -277,7 +249,7 @@ export class OutcomeFile {
     this.appendPoint = undefined
     this.isWritten = false
     this.hasFailed = true
-    this.nextSync = this.ports.clock.now() + syncEvery
+    this.sync.pause()
 
     if (error.lacks === undefined) return this.halt(diskFailure(error))
     this.ports.log.warn(`cannot write the file ${fileName} (no ${error.lacks} available): will retry`, {

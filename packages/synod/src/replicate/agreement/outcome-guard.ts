@@ -9,7 +9,9 @@ import {
 } from '../../machine/index.ts'
 import { OutcomeFile, type OutcomePorts } from './outcome-file.ts'
 import { noVerdictMessage, nowThrowsMessage, overruledMessage, wrongSnapshotMessage } from './outcome-messages.ts'
+import { SnapshotHistory } from './snapshot-history.ts'
 import { UnappliedNotes } from './unapplied-notes.ts'
+import { UnvotedCommands } from './unvoted-commands.ts'
 import { Verdicts, type Verdict } from './verdicts.ts'
 
 export interface OutcomeGuardParts {
@@ -46,7 +48,6 @@ interface Waiting {
 const noCommand = 0
 /** This many commands before the newest snapshot are remembered too, because votes on them may still be in flight. */
 const commandsKept = 20_000
-const votesPerNoteMax = 10_000
 /** How long a member that knows a leader waits for a verdict on a command that other code may have applied. */
 const verdictTimeout: Milliseconds = 5000
 
@@ -82,17 +83,9 @@ export class OutcomeGuard implements Guard {
 
   /** The number of the command that has thrown each error. */
   private readonly commandOfError = new WeakMap<Thrown, number>()
-  /** Commands on which this member may have to vote. */
-  private readonly unvoted = new Set<number>()
+  private readonly unvoted = new UnvotedCommands()
   private readonly unappliedNotes = new UnappliedNotes()
-
-  /** The number of commands in the newest snapshot or saved database. Their outcomes are part of the saved state. */
-  private savedCommands = 0
-  /**
-   * The machine takes a snapshot first, and the consensus engine later makes it the point at which a restart begins.
-   * These snapshots are between the two steps, so a restart may still replay their commands.
-   */
-  private pendingSnapshots: { readonly index: Index; readonly commands: number }[] = []
+  private readonly snapshots = new SnapshotHistory()
 
   constructor(parts: OutcomeGuardParts) {
     this.parts = parts
@@ -141,7 +134,7 @@ export class OutcomeGuard implements Guard {
 
   /** Whether this member knows of a rejection on which there is no verdict yet. */
   get awaitsVerdict(): boolean {
-    return this.unvoted.size > 0 || this.verdicts.hasOpen
+    return !this.unvoted.isEmpty || this.verdicts.hasOpen
   }
 
   /** Must finish before the member opens. `done` gets the reason why the member cannot start, if any. */
@@ -171,6 +164,16 @@ export class OutcomeGuard implements Guard {
   /**
    * Runs a command with `attempt`, unless it was rejected before a restart. Returns the error that rejects it, or
    * undefined if it is applied. It may instead stop the member, or begin to wait for a verdict.
+   *
+   * | Recorded outcome | Verdict          | If `attempt` returns | If it throws                      |
+   * | ---------------- | ---------------- | -------------------- | --------------------------------- |
+   * | rejected         | none or rejected | rejected, not run    | rejected, not run                 |
+   * | applied          | none or applied  | applied              | the member stops                  |
+   * | none             | applied          | applied              | the member stops                  |
+   * | none             | rejected         | rejected             | rejected                          |
+   * | none             | none             | applied              | rejected, or a wait under rule 3  |
+   *
+   * In the two remaining cases, the verdict contradicts the recorded outcome, so the member is overruled and stops.
    */
   outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined {
     if (this.hasStopped) return errorAfterStop
@@ -310,7 +313,7 @@ export class OutcomeGuard implements Guard {
     this.file.markOverruled(command, this.unappliedNotes.newestIndex ?? this.appliedIndex)
     this.file.flush()
 
-    const isSaved = command <= this.savedCommands
+    const isSaved = this.snapshots.includes(command)
     this.stop(overruledMessage(command, verdict, isSaved), isSaved)
     return true
   }
@@ -327,8 +330,7 @@ export class OutcomeGuard implements Guard {
 
   /** Called when a snapshot or a saved database holds the state after this number of commands. */
   snapshotAt(commands: number): void {
-    this.pendingSnapshots.push({ index: this.appliedIndex, commands })
-    this.savedCommands = commands
+    this.snapshots.add(this.appliedIndex, commands)
 
     // Nothing more is to do unless the snapshot contains a command on which this member was overruled.
     const { overruled } = this.file
@@ -355,27 +357,13 @@ export class OutcomeGuard implements Guard {
 
   /** The votes that this member still has to put into the log, if any. */
   votes(): VotesNote | undefined {
-    if (this.unvoted.size === 0 || this.hasStopped) return undefined
+    if (this.unvoted.isEmpty || this.hasStopped) return undefined
 
     const { voters, parts } = this
     const isVoter = voters.includes(parts.self)
-    const votes: Record<Verdict, number[]> = { applied: [], rejected: [] }
-    let count = 0
-
-    for (const command of this.unvoted) {
-      const vote = isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined
-      // A command leaves `unvoted` only when it needs no vote anymore. So a vote whose note gets lost is sent again.
-      if (vote === undefined) {
-        this.unvoted.delete(command)
-        continue
-      }
-
-      if (count >= votesPerNoteMax) break
-      votes[vote].push(command)
-      count++
-    }
-
-    return count === 0 ? undefined : { type: 'votes', voters: voters.length, ...votes }
+    return this.unvoted.nextNote(voters.length, (command) =>
+      isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined,
+    )
   }
 
   get needsMaintenance(): boolean {
@@ -390,13 +378,10 @@ export class OutcomeGuard implements Guard {
     if (this.stage.type === 'waiting') this.endWaitIfDue(this.stage)
 
     // A restart begins at the engine's snapshot, so the outcomes before that are no longer needed.
-    // Without a snapshot, -1 lies before every index, even 0.
-    const restartIndex = this.member.status.snapshot?.index ?? -1
-    const newest = this.pendingSnapshots.findLast(({ index }) => index <= restartIndex)
-    if (newest !== undefined) {
-      this.pendingSnapshots = this.pendingSnapshots.filter(({ index }) => index > restartIndex)
-      this.file.forgetThrough(newest.commands - commandsKept)
-      this.verdicts.forgetThrough(newest.commands - commandsKept)
+    const commandsAtRestart = this.snapshots.takeRestartPoint(this.member.status.snapshot?.index)
+    if (commandsAtRestart !== undefined) {
+      this.file.forgetThrough(commandsAtRestart - commandsKept)
+      this.verdicts.forgetThrough(commandsAtRestart - commandsKept)
     }
 
     this.file.maintain()

@@ -7,10 +7,12 @@ import { decodeUtf8, DiskError, encodeUtf8, Malformed, type Halt, type Ports } f
 export const quarantineFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
 
 /**
- * Why a member runs, but serves no calls: it is being repaired from its peers, or its state may be wrong. Each value is
- * also the name of the file that records it.
+ * Why a member runs, but serves no calls: it is being repaired from its peers, or its state has differed from a peer's.
  */
-type Doubt = 'repairing' | 'unconfirmed'
+type Doubt = 'repairing' | 'disputed'
+
+/** The name of the file that records each doubt. */
+const doubtFiles = { repairing: 'repairing', disputed: 'unconfirmed' } as const
 
 /**
  * This file exists while the state is a copy of a peer's, and no comparison has confirmed it. A copy agrees with its
@@ -54,7 +56,7 @@ export class Quarantine {
     disk.list((names) => {
       if (names instanceof DiskError) return done({ code: 'disk', message: names.message, cause: names })
 
-      this.doubt = (['repairing', 'unconfirmed'] as const).find((name) => names.includes(name))
+      this.doubt = (['repairing', 'disputed'] as const).find((doubt) => names.includes(doubtFiles[doubt]))
       this.isCopy = names.includes(copyFile)
 
       const code = (['diverged', 'corrupt'] as const).find((candidate) => names.includes(quarantineFiles[candidate]))
@@ -84,8 +86,8 @@ export class Quarantine {
   /** Keeps the member from serving calls until `confirm`. */
   suspect(): void {
     if (this.doubt !== undefined) return
-    this.doubt = 'unconfirmed'
-    this.createMarker(this.doubt, '')
+    this.doubt = 'disputed'
+    this.createMarker(doubtFiles.disputed, '')
   }
 
   markCopy(): void {
@@ -104,7 +106,7 @@ export class Quarantine {
   confirm(): void {
     const { doubt } = this
     this.doubt = undefined
-    if (doubt !== undefined) this.removeMarker(doubt, () => this.doubt === doubt)
+    if (doubt !== undefined) this.removeMarker(doubtFiles[doubt], () => this.doubt === doubt)
 
     this.unmarkCopy()
   }

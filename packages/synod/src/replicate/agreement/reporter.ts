@@ -80,7 +80,7 @@ export class Reporter {
     // peer even if both are wrong. This counts only under the rule `comparisonOnRequest`, which a cluster has once all
     // members are upgraded. `isDisputed`: an earlier comparison has found a difference that no majority has settled.
     const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
-    const isDisputed = quarantine.doubt === 'unconfirmed'
+    const isDisputed = quarantine.doubt === 'disputed'
     this.own = { ...digest, isCopy, isDisputed }
     void this.catchUpAndReport(this.own)
     this.computed.emit()

@@ -111,8 +111,9 @@ export class Recovery {
     await this.replay(log, loadedIndex)
     this.throwIfHalted()
 
-    const { snapshotIndex, commands: entriesAfterSnapshot, decided: committedIndex } = log
-    const uncommittedEntries = snapshotIndex + entriesAfterSnapshot.length - committedIndex
+    const lastIndex = log.snapshotIndex + log.commands.length
+    const committedIndex = log.decided
+    const uncommittedEntries = lastIndex - committedIndex
     return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
   }
 
@@ -157,18 +158,7 @@ export class Recovery {
     const entries = entriesOf(log)
     this.announceAsDecided(entries)
 
-    // No slice has begun yet. The loop begins one after each pause.
-    let sliceEndsAt = 0
-    // The machine asks this object when to pause within a long entry.
-    const control = {
-      get isSliceOver() {
-        return performance.now() >= sliceEndsAt
-      },
-      // The machine calls `block` when it must wait, and calls the returned function to be resumed. The loop below
-      // retries in every tick anyway, so that function does nothing.
-      block: () => () => undefined,
-    }
-
+    const control = new ReplaySlices()
     const noWaitingCallers = undefined
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
@@ -179,7 +169,7 @@ export class Recovery {
         this.haltIfWaitingForVotes()
         this.throwIfHalted()
         await nextTick()
-        sliceEndsAt = performance.now() + replaySliceMs
+        control.beginSlice()
         if (isUnfinished) isUnfinished = machine.proceed(control)
       }
     }
@@ -201,6 +191,28 @@ export class Recovery {
   private haltIfWaitingForVotes(): void {
     if (!this.guard.isWaiting) return
     this.haltReason ??= { code: 'diverged', message: undecidedMessage(this.machine.state.commands + 1) }
+  }
+}
+
+/** Tells the machine when to pause within a long entry, so that the event loop gets to run. */
+class ReplaySlices {
+  /** No slice has begun at first. The replay begins one after each pause. */
+  private sliceEndsAt = 0
+
+  get isSliceOver(): boolean {
+    return performance.now() >= this.sliceEndsAt
+  }
+
+  beginSlice(): void {
+    this.sliceEndsAt = performance.now() + replaySliceMs
+  }
+
+  /**
+   * The machine calls this when it must wait, and calls the returned function to be resumed. The replay retries in
+   * every tick anyway, so that function does nothing.
+   */
+  block(): () => void {
+    return () => undefined
   }
 }
 

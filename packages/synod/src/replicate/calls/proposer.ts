@@ -12,6 +12,7 @@ import type { ReplicaState } from '../states.ts'
 import type { Transitions } from '../transitions.ts'
 import { commandRulesFor } from './command-rules.ts'
 import { checkCommandSize } from './command-size.ts'
+import { CommandsInFlight } from './commands-in-flight.ts'
 import { NumberedCommand, type Session } from './numbered-command.ts'
 import { forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
 import { Proposal } from './proposal.ts'
@@ -44,9 +45,8 @@ export interface ProposalOptions {
   readonly remote?: Caller | undefined
 }
 
-/** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
-const inFlightMax = 5000
-const bytesInFlightMax = 32 * 1024 * 1024
+/** The version of a machine that declares none. The commands of such a machine carry no time. */
+const unversioned = 0
 
 /**
  * Proposes commands so that each is applied at most once, however often it is retried. Each command has a sequence
@@ -71,12 +71,9 @@ export class Proposer {
   private readonly member: ProposerParts['member']
   private readonly alarm: Alarm
   private readonly unsent = new Queue<Proposal>()
-  /** The commands in flight, by sequence number. A retired one stays until all before it are retired too. */
-  private readonly sent = new Queue<NumberedCommand>()
+  private readonly inFlight = new CommandsInFlight()
   /** Attempts that have failed inside the member. `advance` retries them outside it. */
   private readonly failures: (readonly [NumberedCommand, Failure])[] = []
-  private inFlight = 0
-  private bytesInFlight = 0
   private session: Session | undefined
   private isOpening = false
   /**
@@ -110,7 +107,7 @@ export class Proposer {
 
   /** Number of commands that are in flight or wait to be sent. */
   get count(): number {
-    return this.inFlight + this.unsent.length
+    return this.inFlight.count + this.unsent.length
   }
 
   /**
@@ -169,12 +166,11 @@ export class Proposer {
    * Updates `clock.reading` if commands need the time. Returns false if they must wait, because the clock must first be
    * checked against the other members.
    *
-   * The commands of a machine without a version (version 0) carry no time. Such a machine needs the clock only for
-   * idempotency keys, because they expire.
+   * An unversioned machine needs the clock only for idempotency keys, because they expire.
    */
   private readTimeIfNeeded(): boolean {
     const { machine, clock } = this.parts
-    const needsTime = machine.version !== 0 || this.hasSeenKey
+    const needsTime = machine.version !== unversioned || this.hasSeenKey
     return needsTime ? clock.read() : true
   }
 
@@ -221,7 +217,7 @@ export class Proposer {
   }
 
   private sendUnsent(session: Session): void {
-    while (this.inFlight < inFlightMax && this.bytesInFlight < bytesInFlightMax) {
+    while (this.inFlight.hasCapacity) {
       const proposal = this.unsent.shift()
       if (proposal === undefined) return
       if (proposal.isSettled) continue
@@ -231,10 +227,9 @@ export class Proposer {
 
       const numbered = new NumberedCommand(this, proposal, session, rules)
       proposal.sentAs = numbered
-      this.sent.push(numbered)
-      this.inFlight++
-      numbered.bytes = this.send(numbered)
-      this.bytesInFlight += numbered.bytes
+      // `send` looks at the commands in flight, so this one must be among them first.
+      this.inFlight.add(numbered)
+      this.inFlight.countBytes(numbered, this.send(numbered))
     }
   }
 
@@ -265,13 +260,9 @@ export class Proposer {
     const { text, client } = proposal
     const { isStrict, isAmongDialects } = numbered.rules
 
-    // `lowest` tells the members that they may forget the outcomes of this session's earlier commands. It is the oldest
-    // command in flight. If the oldest belongs to an expired session, 1 is a safe value, which lets them forget
-    // nothing.
-    const oldest = this.sent.first
-    const lowest = oldest?.session === session ? oldest.sequence : 1
-    // A machine without a version has no time.
-    const time = machine.version === 0 ? undefined : clock.reading
+    // `lowest` tells the members that they may forget the outcomes of this session's earlier commands.
+    const lowest = this.inFlight.lowestSequenceIn(session)
+    const time = machine.version === unversioned ? undefined : clock.reading
     const key = proposal.key && { ...proposal.key, time: clock.reading, retention: keyRetention }
 
     numbered.execution = execution.current
@@ -285,26 +276,26 @@ export class Proposer {
   applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
     const { proposal } = numbered
     this.retire(numbered)
-    if (outcome?.type === 'answer') {
-      this.appliedAt ??= this.member.now()
-      return proposal.resolve(outcome.answer, this.appliedAt)
-    }
+    if (outcome === undefined) return this.onSessionExpired(numbered)
 
-    if (outcome?.type === 'thrown') {
-      void this.rejectOnceFinal(proposal, outcome)
-      return
+    switch (outcome.type) {
+      case 'answer':
+        this.appliedAt ??= this.member.now()
+        return proposal.resolve(outcome.answer, this.appliedAt)
+      case 'thrown':
+        return void this.rejectOnceFinal(proposal, outcome)
+      case 'refused':
+        return proposal.reject(refused(outcome.code))
+      case 'forgotten':
+        return proposal.reject(forgotten(outcome))
     }
-    if (outcome?.type === 'refused') return proposal.reject(refused(outcome.code))
-    if (outcome?.type === 'forgotten') return proposal.reject(forgotten(outcome))
-
-    // The session has expired, so this attempt was not applied. An earlier one with an unknown outcome may have been.
-    if (numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
-    this.retryInNewSession(numbered)
   }
 
-  /** Queues a command again whose session has expired, and which was certainly not applied. It gets a new number. */
-  private retryInNewSession(numbered: NumberedCommand): void {
+  /** This attempt was not applied. Unless an earlier one may have been, the command is queued for a new session. */
+  private onSessionExpired(numbered: NumberedCommand): void {
     const { proposal } = numbered
+    if (numbered.unknown !== undefined) return proposal.reject(forgotten(undefined))
+
     if (this.session?.number === numbered.session) this.session = undefined
     proposal.sentAs = undefined
     this.unsent.push(proposal)
@@ -343,10 +334,7 @@ export class Proposer {
   }
 
   private retire(numbered: NumberedCommand): void {
-    numbered.isRetired = true
-    this.inFlight--
-    this.bytesInFlight -= numbered.bytes
-    while (this.sent.first?.isRetired === true) this.sent.shift()
+    this.inFlight.retire(numbered)
     if (this.unsent.length > 0) this.alarm.soon()
   }
 
@@ -361,7 +349,7 @@ export class Proposer {
   /** Fails all commands, because the member has stopped, perhaps without responding to them. */
   private failAll(refusal: Rejected): void {
     this.rejectUnsent(Infinity, () => refusal)
-    for (let oldest = this.sent.first; oldest !== undefined; oldest = this.sent.first) {
+    for (let oldest = this.inFlight.oldest; oldest !== undefined; oldest = this.inFlight.oldest) {
       this.retire(oldest)
       oldest.proposal.reject(new Unknown(refusal.message, { code: 'stopping' }))
     }

@@ -54,6 +54,37 @@ export interface Call {
   stopListening: (() => void) | undefined
 }
 
+/** Shared empty arrays, so that a new call need not allocate its own. */
+const noAttempts: Call['overdue'] = []
+const noLeaders: Call['lostLeaders'] = []
+
+/** Returns a call that has had no attempt yet. */
+export function newCall(
+  intent: Intent,
+  input: string,
+  until: number,
+  resolve: Call['resolve'],
+  reject: Call['reject'],
+): Call {
+  return {
+    intent,
+    input,
+    until,
+    resolve,
+    reject,
+    sequence: 0,
+    since: 0,
+    link: undefined,
+    id: 0,
+    overdue: noAttempts,
+    losses: 0,
+    lostLeaders: noLeaders,
+    isInDoubt: false,
+    lastFailure: undefined,
+    stopListening: undefined,
+  }
+}
+
 /**
  * The rejections that the members record as the command's outcome. Every attempt gets the recorded outcome, so such a
  * rejection proves that no attempt was applied. Any other rejection, such as `overloaded`, proves that only for the

@@ -1,7 +1,8 @@
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { Emitted } from '../streams/subscriptions.ts'
 import { abandoned, lostLeadersMax } from '../execution/abandonment.ts'
-import { finalFailure, type Call, type Intent } from './call.ts'
+import { CallQueues } from './call-queues.ts'
+import { finalFailure, newCall, type Call, type Intent } from './call.ts'
 import { Sequences } from './sequences.ts'
 import { isTransient } from './failures.ts'
 import { followEvents } from './follow.ts'
@@ -24,9 +25,6 @@ const tickMs = 50
 
 /** The timer keeps running this long after the last call. */
 const lingerMs = 200
-/** Shared empty arrays, so that a new call need not allocate its own. */
-const noAttempts: Call['overdue'] = []
-const noLeaders: Call['lostLeaders'] = []
 
 /**
  * The transport of an ordinary `connect()` client. It sends the calls to the member that its `Router` has chosen, and
@@ -38,33 +36,22 @@ const noLeaders: Call['lostLeaders'] = []
  * - A _query_ only reads.
  * - A _position_ call asks for the position of the newest event, from which a new subscription starts.
  *
- * A call waits in one of the `queues` until `advance` sends it. After a transient failure it goes to `retries`, and
- * from there back to its queue at the next `tick`.
+ * A call waits in one of the `queues` until `advance` sends it. After a transient failure, it returns to its queue at
+ * the next `tick`. A call has at most one attempt in flight, but earlier ones may be _overdue_. For example:
+ *
+ * 1. A command is sent to member a, which falls silent. That attempt is now overdue, and the command is _in doubt_,
+ *    because a may have applied it.
+ * 2. The command is sent to member b, with the same sequence number.
+ * 3. The first result, from either member, finishes the call. If the call times out instead, it fails as `Unknown`.
  */
 export class Dispatcher implements Transport {
   private readonly router: Router
   private readonly timeout: number
   /** All unfinished calls, in the order of their deadlines. */
   private readonly calls = new Set<Call>()
-  /**
-   * The calls that wait to be sent. There are three queues, so that whatever blocks one kind does not block the others.
-   */
-  private readonly queues = {
-    /** Commands that were sent before, and requests for a position. */
-    urgent: new Set<Call>(),
-    queries: new Set<Call>(),
-    /** Commands that have never been sent. */
-    commands: new Set<Call>(),
-  }
-  /** Calls that are queued again at the next tick. */
-  private readonly retries = new Set<Call>()
+  private readonly queues = new CallQueues()
   /** Subscriptions that wait for a connection. */
   private readonly linkWaiters = new Set<(link: Link | Rejected | undefined) => void>()
-  /**
-   * The unfinished position calls. Any call that begins after one of them is held back until that one has its answer.
-   * Otherwise the later call's events might come before the position, and the new subscription would miss them.
-   */
-  private readonly positionCalls = new Set<Call>()
   private readonly sequences = new Sequences()
   private inFlight = 0
   private lengthInFlight = 0
@@ -79,27 +66,9 @@ export class Dispatcher implements Transport {
   }
 
   start(intent: Intent, input: string, resolve: Call['resolve'], reject: Call['reject'], signal?: AbortSignal): void {
-    const call: Call = {
-      intent,
-      input,
-      until: performance.now() + this.timeout,
-      resolve,
-      reject,
-      sequence: 0,
-      since: 0,
-      link: undefined,
-      id: 0,
-      overdue: noAttempts,
-      losses: 0,
-      lostLeaders: noLeaders,
-      isInDoubt: false,
-      lastFailure: undefined,
-      stopListening: undefined,
-    }
-
+    const call = newCall(intent, input, performance.now() + this.timeout, resolve, reject)
     this.calls.add(call)
-    if (intent.type === 'position') this.positionCalls.add(call)
-    this.queueOf(call).add(call)
+    this.queues.add(call)
 
     if (this.isClosed) this.fail(call, clientClosed())
     else if (signal !== undefined) this.failOnAbort(call, signal)
@@ -134,12 +103,6 @@ export class Dispatcher implements Transport {
       signal.addEventListener('abort', abort)
       this.schedule()
     })
-  }
-
-  /** A command's `sequence` is 0 until it is first sent. */
-  private queueOf({ intent, sequence }: Call): Set<Call> {
-    if (intent.type === 'query') return this.queues.queries
-    return intent.type === 'command' && sequence === 0 ? this.queues.commands : this.queues.urgent
   }
 
   private get isBusy(): boolean {
@@ -185,8 +148,7 @@ export class Dispatcher implements Transport {
 
     // Queries normally go before commands. If the oldest waiting call is a command, commands go first, so that neither
     // kind starves the other.
-    const isCommandOldest = queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries)
-    if (isReady && isCommandOldest) this.sendQueue(queues.commands, link)
+    if (isReady && queues.isCommandOlderThanQueries) this.sendQueue(queues.commands, link)
     this.sendQueue(queues.queries, link)
     if (isReady) this.sendQueue(queues.commands, link)
   }
@@ -202,8 +164,7 @@ export class Dispatcher implements Transport {
       this.fail(call, timeoutFailure(call, this.timeout, this.router))
     }
 
-    for (const call of this.retries) this.queueOf(call).add(call)
-    this.retries.clear()
+    this.queues.requeueRetries()
     this.advance()
 
     // Linger, so that a connection to the leader can complete even if the call that prompted it has finished.
@@ -222,7 +183,7 @@ export class Dispatcher implements Transport {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
       // Urgent calls are exempt, because the position calls themselves are among them.
-      if (queue !== this.queues.urgent && this.beganAfterPositionCall(call)) return
+      if (queue !== this.queues.urgent && this.queues.beganAfterPositionCall(call)) return
 
       const request = this.requestFor(call, link)
       if (request === undefined) return
@@ -240,11 +201,6 @@ export class Dispatcher implements Transport {
         overdue: () => this.attemptOverdue(call, link),
       })
     }
-  }
-
-  /** All calls have the same timeout, so a later deadline means a later start. */
-  private beganAfterPositionCall(call: Call): boolean {
-    return this.positionCalls.size > 0 && call.until >= firstDeadline(this.positionCalls)
   }
 
   /** Returns undefined if a command must wait for a sequence number. */
@@ -274,7 +230,7 @@ export class Dispatcher implements Transport {
     call.overdue = [...call.overdue, { link, id: call.id }]
     call.isInDoubt = true
     this.releaseAttempt(call)
-    if (call.overdue.length < overdueMax) this.retries.add(call)
+    if (call.overdue.length < overdueMax) this.queues.retryLater(call)
   }
 
   /** Records the failure of an attempt, which is either the one in flight or an earlier one that was overdue. */
@@ -305,7 +261,7 @@ export class Dispatcher implements Transport {
     if (call.losses >= lossesMax) return this.fail(call, lostTooOften(failure))
 
     // If the attempt was overdue before it failed, the call may be back in its queue already.
-    if (!this.queueOf(call).has(call)) this.retries.add(call)
+    if (!this.queues.has(call)) this.queues.retryLater(call)
   }
 
   /** Lets another call take the place of the attempt in flight. */
@@ -322,14 +278,12 @@ export class Dispatcher implements Transport {
       call.link.cancel(call.id)
       this.releaseAttempt(call)
     } else {
-      // The call is waiting, either for a retry or in its queue.
-      const wasAwaitingRetry = this.retries.delete(call)
-      if (!wasAwaitingRetry) this.queueOf(call).delete(call)
+      this.queues.remove(call)
     }
     for (const { link, id } of call.overdue) link.cancel(id)
     this.schedule()
 
-    if (call.intent.type === 'position') this.positionCalls.delete(call)
+    if (call.intent.type === 'position') this.queues.positionCallEnded(call)
     this.calls.delete(call)
     if (call.sequence > 0) this.sequences.finish(call.sequence)
     call.stopListening?.()
@@ -352,9 +306,4 @@ export class Dispatcher implements Transport {
     clearInterval(this.timer)
     this.router.close()
   }
-}
-
-/** Returns the deadline of the oldest call in the set, or Infinity if it is empty. */
-function firstDeadline([first]: Set<Call>): number {
-  return first?.until ?? Infinity
 }

@@ -7,6 +7,7 @@ import { readFailure } from './failures.ts'
 import { protocolVersion, readValue } from './messages.ts'
 import { readMemberMessage } from './read-messages.ts'
 import type { ClientMessage, MemberMessage, MemberStatus, Request } from './messages.ts'
+import { SilenceWatch, tickMs } from './silence-watch.ts'
 
 /** Receives the responses to one request. A receiver has `item`, `result` or `text`, depending on what it expects. */
 export interface Responses {
@@ -51,26 +52,12 @@ interface LinkOptions {
   ended(link: Link, end: LinkEnd): void
 }
 
-const tickMs = 250
-/** The interval between two pings while calls are in flight. */
-const busyPingTicks = 2
-/** Keeps an idle connection open through load balancers, so that the client hears of membership changes. */
-const idlePingTicks = 40
-/** A slow handshake lengthens the tolerated silence by at most this much. */
-const handshakeAllowanceMaxMs = 5000
-/** How long a silent member may keep calls waiting for their responses. */
-const overdueMs = 60_000
-
 const addressAdvice = "check that this is a member's `clients.listen` address"
 
 /**
  * A client's connection to one member. It performs the handshake (a hello, and the member's welcome), matches responses
  * to requests by ID, and pings the member to notice when it falls silent. It never retries. A _call_ is a request that
  * still waits for its last response.
- *
- * Silence is measured by a timer that ticks four times a second. A tick is silent if the member owes a response but has
- * sent nothing. Once the silent ticks in a row add up to `silenceMs`, the member has _fallen silent_. Counting ticks,
- * instead of reading a clock, ensures that a pause of this process is not blamed on the member.
  *
  * The link keeps the process alive only while it connects or has calls in flight.
  */
@@ -97,24 +84,17 @@ export class Link {
   /** Set once the connection has ended. */
   private end: LinkEnd | undefined
   private lastId = 0
-  /** The tolerated silence. It starts as the option of that name, and `onWelcome` and `fallSilent` raise it. */
-  private silenceMs: number
-  private silentTicks = 0
-  private ticksSincePing = 0
-  /** Whether the hello or a ping is unanswered. The member then owes a response even if no call is in flight. */
-  private awaitsResponse = true
-  /** Whether the member has already had its one extension of `overdueMs`. */
-  private hasFallenSilent = false
+  private readonly silence: SilenceWatch
 
   constructor(options: LinkOptions) {
     const { address, tls, client } = options
     this.options = options
     this.address = address
-    this.silenceMs = options.silenceMs
+    this.silence = new SilenceWatch(options.silenceMs)
 
     this.socket = dial(address, tls, (problem) => {
       // The connection has been established. The member gets the full `silenceMs` again for its welcome.
-      this.silentTicks = 0
+      this.silence.restart()
       if (problem === undefined) this.channel.send({ type: 'hello', version: protocolVersion, client })
       else this.close(problem, 'denied')
     })
@@ -221,11 +201,7 @@ export class Link {
     this.cluster = message.cluster
     this.status = message
     this.handshakeMs = performance.now() - this.startedAt
-
-    // Tolerate a silence of at least two election timeouts, and more if the handshake has shown that the network is
-    // slow.
-    const networkAllowanceMs = Math.min(this.handshakeMs, handshakeAllowanceMaxMs)
-    this.silenceMs = Math.max(this.silenceMs, 2 * message.electionTimeout) + networkAllowanceMs
+    this.silence.adaptTo(message.electionTimeout, this.handshakeMs)
 
     // From now on, only calls in flight keep the process alive.
     this.socket.unref()
@@ -239,37 +215,26 @@ export class Link {
     // The channel sets `hasReceived` whenever data arrives. Before the welcome, such data does not end the silence.
     if (channel.hasReceived && this.isWelcomed) {
       channel.hasReceived = false
-      this.awaitsResponse = false
-      this.silentTicks = 0
-    } else if (this.awaitsResponse || !this.isIdle) {
-      this.silentTicks++
-      if (this.silentTicks * tickMs >= this.silenceMs) return this.fallSilent()
+      this.silence.heard()
+    } else if (this.silence.awaitsResponse || !this.isIdle) {
+      this.silence.countSilentTick()
+      if (this.silence.isTooLong) return this.fallSilent()
     }
 
-    if (this.isWelcomed) this.pingIfDue()
-  }
-
-  private pingIfDue(): void {
-    this.ticksSincePing++
-    if (this.ticksSincePing < (this.isIdle ? idlePingTicks : busyPingTicks)) return
-
-    this.ticksSincePing = 0
-    this.awaitsResponse = true
-    this.channel.send({ type: 'ping' })
+    if (this.isWelcomed && this.silence.takePing(this.isIdle)) channel.send({ type: 'ping' })
   }
 
   /**
    * Called when the member has been silent for too long. The connection is closed, with one exception: if calls are in
-   * flight and the link's owner has passed `fellSilent`, the member gets a single extension of `overdueMs`.
+   * flight and the link's owner has passed `fellSilent`, the member gets a single extension.
    */
   private fallSilent(): void {
     const { options } = this
-    const reason = `it has not responded for ${this.silentTicks * tickMs} ms`
-    if (this.isIdle || this.hasFallenSilent || options.fellSilent === undefined)
+    const reason = `it has not responded for ${this.silence.silentMs} ms`
+    if (this.isIdle || this.silence.isExtended || options.fellSilent === undefined)
       return this.closeAsLost(reason, 'silent')
 
-    this.hasFallenSilent = true
-    this.silenceMs += overdueMs
+    this.silence.extend()
     options.fellSilent(this, { kind: 'silent', reason })
     for (const responses of this.calls.values()) responses.overdue?.()
   }

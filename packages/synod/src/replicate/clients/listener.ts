@@ -12,13 +12,11 @@ import { Budget } from './budget.ts'
 import { limitsFor } from './limits.ts'
 import { Connection, tickMs } from './connection.ts'
 import { isMember } from './dial.ts'
+import { Handshakes } from './handshakes.ts'
 import type { MemberStatus } from './messages.ts'
 import type { Service } from './service.ts'
 
 const connectionsMax = 4096
-/** Beyond this, the oldest handshake is dropped, so that sockets without credentials cannot keep clients out. */
-const handshakesMax = 1024
-const handshakeTimeoutMs = 15_000
 /** Repeated warnings about clients are limited in each period of a minute. */
 const warningPeriodTicks = 60_000 / tickMs
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
@@ -35,11 +33,7 @@ export class ClientListener {
   private readonly log: Logger
   private readonly warnings: ConnectionWarnings
   private readonly connections = new Set<Connection>()
-  /**
-   * The sockets that are accepted, but have not become a `Connection`, oldest first, by `endpointsOf`. Usually they are
-   * in their TLS handshake.
-   */
-  private readonly handshakes = new Map<string, { readonly socket: Socket; readonly acceptedAtTick: number }>()
+  private readonly handshakes = new Handshakes()
   private readonly budget = new Budget(limitsFor(oldGenerationBytes()))
   private readonly service: Service
   private announcedStatus: MemberStatus | undefined
@@ -79,17 +73,9 @@ export class ClientListener {
   }
 
   private accept(socket: Socket): void {
-    const { tlsServer, handshakes } = this
+    const { tlsServer } = this
     socket.on('error', this.logSocketError)
-
-    const endpoints = endpointsOf(socket)
-    const [oldest] = handshakes.keys()
-    if (oldest !== undefined && handshakes.size >= handshakesMax) this.dropHandshake(oldest)
-    handshakes.set(endpoints, { socket, acceptedAtTick: this.ticks })
-    socket.on('close', () => {
-      // A new connection from the same port may already have replaced this entry.
-      if (handshakes.get(endpoints)?.socket === socket) handshakes.delete(endpoints)
-    })
+    this.handshakes.add(socket)
 
     if (tlsServer === undefined) {
       // Without TLS, a client on this host is an administrator. An IPv4 address may come in its IPv6 form.
@@ -130,7 +116,7 @@ export class ClientListener {
     if (connections.size >= connectionsMax)
       return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, { permanent: false })
 
-    this.handshakes.delete(endpointsOf(socket))
+    this.handshakes.complete(socket)
     const connection = new Connection(socket, { service, budget, isAdmin, warn: (reason) => this.warn(socket, reason) })
     connections.add(connection)
     socket.on('close', () => connections.delete(connection))
@@ -149,16 +135,10 @@ export class ClientListener {
     this.warnings.warn(`closed a client connection: ${reason}`, { from: socket.remoteAddress })
   }
 
-  private dropHandshake(endpoints: string): void {
-    this.handshakes.get(endpoints)?.socket.destroy()
-    this.handshakes.delete(endpoints)
-  }
-
   private tick(): void {
     this.ticks++
     if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
-    for (const [endpoints, { acceptedAtTick }] of this.handshakes)
-      if ((this.ticks - acceptedAtTick) * tickMs > handshakeTimeoutMs) this.dropHandshake(endpoints)
+    this.handshakes.tick()
 
     this.announce()
     this.budget.tick()
@@ -202,14 +182,9 @@ export class ClientListener {
   async close(): Promise<void> {
     this.closing ??= new Promise<void>((resolve) => {
       this.server.close(() => resolve())
-      for (const endpoints of this.handshakes.keys()) this.dropHandshake(endpoints)
+      this.handshakes.dropAll()
       for (const connection of this.connections) connection.end()
     }).then(() => clearInterval(this.timer))
     return this.closing
   }
-}
-
-/** Identifies a connection. A TCP socket and the TLS socket around it have the same endpoints. */
-function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`
 }

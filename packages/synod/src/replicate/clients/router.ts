@@ -1,6 +1,7 @@
 import type { SecureContext } from 'node:tls'
 import { Rejected } from '../../core/index.ts'
 import { isLoopback } from '../../runtime/member-addresses.ts'
+import { ClusterIdentity } from './cluster-identity.ts'
 import { parseAddress } from './dial.ts'
 import { Link, type LinkEnd } from './link.ts'
 import { Target } from './target.ts'
@@ -76,15 +77,7 @@ export class Router {
   private readonly welcomed = new Set<Link>()
   /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
-  /** The ID of the client's cluster, from the options or else from the first members to respond. */
-  private cluster: string | undefined
-  /**
-   * Set if the addresses lead to several clusters. It is never cleared. Otherwise a later call could pick the wrong
-   * cluster while the right one is down.
-   */
-  private mixedClusters: Rejected | undefined
-  /** The cluster's generation when this client first reached a ready member. See `refuseIfRecovered`. */
-  private generation: number | undefined
+  private readonly cluster: ClusterIdentity
   /** The status from which the addresses were last learned. Undefined if the client has never reached a member. */
   private learnedStatus: Link['status'] | undefined
   /** Since when the client has been looking for a connection, or for a better one. */
@@ -97,7 +90,7 @@ export class Router {
   constructor(options: RouterOptions, events: RouterEvents) {
     this.options = options
     this.events = events
-    this.cluster = options.cluster
+    this.cluster = new ClusterIdentity(options.cluster)
     for (const address of options.addresses) this.targets.set(address, new Target())
   }
 
@@ -138,27 +131,19 @@ export class Router {
 
   /** Switches to a welcomed connection if it is better than the current one, and closes the others. */
   private chooseAmongWelcomed(now: number): void {
-    if (this.cluster === undefined) {
+    if (!this.cluster.isKnown) {
       // The client does not know its cluster yet, so wait briefly for the other addresses. If one of them is wrong,
       // commands would otherwise go to whichever cluster responds first.
       if (this.isDialing && now < this.firstWelcomeAt + dialStaggerMs) return
 
-      const links = [...this.welcomed]
-      if (links.some(({ cluster }) => cluster !== links[0]?.cluster)) {
-        const found = links.map(({ address, cluster }) => `${address}: ${cluster}`).join('; ')
-        this.mixedClusters = new Rejected(`the addresses belong to different clusters (${found})`, { code: 'denied' })
-        return this.fail(this.mixedClusters)
-      }
-      this.cluster = links[0]?.cluster
+      const conflict = this.cluster.learnFrom([...this.welcomed])
+      if (conflict !== undefined) return this.fail(conflict)
     }
 
     for (const link of this.welcomed) {
-      if (link.cluster !== this.cluster)
-        link.close(
-          `it belongs to cluster ${link.cluster}, not to ${this.cluster} (a restored cluster needs a new client)`,
-          'denied',
-        )
-      else if (rankOf(link) > rankOf(this.link)) this.switchTo(link)
+      if (this.cluster.refuseIfForeign(link)) continue
+
+      if (rankOf(link) > rankOf(this.link)) this.switchTo(link)
       else link.close(link.status.problem ?? 'it is not the leader')
     }
   }
@@ -198,7 +183,7 @@ export class Router {
 
   /** Returns why it is useless to keep trying, if it is. A client that has never reached a member gives up sooner. */
   private reasonToGiveUp(waitedMs: number): Rejected | undefined {
-    if (this.mixedClusters !== undefined) return this.mixedClusters
+    if (this.cluster.conflict !== undefined) return this.cluster.conflict
 
     // The `kind` of an address's `end` says how it failed. While one address has not failed, there is still hope.
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
@@ -217,10 +202,10 @@ export class Router {
   }
 
   /**
-   * Dials the addresses whose pause has passed, beginning with the one that has waited longest. If a follower is
+   * Returns the addresses whose pause has passed, beginning with the one that has waited longest. If a follower is
    * already connected, only the leader's address is of interest.
    */
-  private dialDueAddresses(now: number): void {
+  private dueTargets(now: number): [address: string, target: Target][] {
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
     const leaderAddress = follower?.leader === undefined ? undefined : follower.addresses[follower.leader]
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
@@ -231,12 +216,14 @@ export class Router {
       const pause = this.jitter * Math.min(pauseMax, pauseMinMs * 2 ** attempts)
       return dialing === undefined && now >= endedAt + pause
     })
+    return due.toSorted(([, a], [, b]) => a.endedAt - b.endedAt)
+  }
 
-    const longestWaitingFirst = due.toSorted(([, a], [, b]) => a.endedAt - b.endedAt)
-    for (const [address, target] of longestWaitingFirst) {
+  private dialDueAddresses(now: number): void {
+    for (const [address, target] of this.dueTargets(now)) {
       // Give a handshake in progress a head start before dialing the next address. The exception is a client that does
       // not know its cluster yet. It dials all addresses at once, to check that they lead to the same cluster.
-      if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + dialStaggerMs) return
+      if (this.cluster.isKnown && this.isDialing && now < this.dialedAt + dialStaggerMs) return
       this.dialedAt = now
       this.dial(address, target)
     }
@@ -250,13 +237,13 @@ export class Router {
       client: this.options.client,
       silenceMs: target.silenceMs,
       welcomed: (link) => {
-        if (this.refuseIfRecovered(link)) return
+        if (this.cluster.refuseIfRecovered(link)) return
         if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
         this.welcomed.add(link)
         this.events.changed()
       },
       changed: (link) => {
-        if (!this.refuseIfRecovered(link)) this.events.changed()
+        if (!this.cluster.refuseIfRecovered(link)) this.events.changed()
       },
       fellSilent: (link, end) => {
         this.stopUsing(link, target, end)
@@ -275,22 +262,6 @@ export class Router {
     this.welcomed.delete(link)
     target.noteEnded(link, end)
     this.events.changed()
-  }
-
-  /**
-   * After a majority has lost data, a cluster can recover with what is left, and then has a higher `generation`. That
-   * may undo results that this client has already returned, as a restore from a backup does. So this closes the link if
-   * the generation has risen since the client first used the cluster, and returns whether it did.
-   */
-  private refuseIfRecovered(link: Link): boolean {
-    const { problem, generation } = link.status
-    if (problem !== undefined || generation === undefined) return false
-
-    this.generation ??= generation
-    if (generation <= this.generation) return false
-
-    link.close('its cluster has recovered from reverted volumes (a restored cluster needs a new client)', 'denied')
-    return true
   }
 
   /**

@@ -49,6 +49,15 @@ const querySliceMs = 100
  *
  * When memory has been freed, the budget calls `admitNext`, which ends one such wait. If the call has been cancelled
  * meanwhile, its wait ends with a rejection. Every call that has begun gives its memory back with `finish`.
+ *
+ * For example, a command's message has 1 MB, its decoded input 5 MB, and its result is expected to have 3 MB:
+ *
+ * | Step            | May wait for           | Then adds to the budget                |
+ * | --------------- | ---------------------- | -------------------------------------- |
+ * | `begin`         | nothing                | 1 to `calls`, and 1 MB to `input`      |
+ * | `begin`         | space for inputs       | 5 MB to `decodedInput`                 |
+ * | `reserveResult` | space for output       | 3 MB to `reserved`                     |
+ * | `updateBuffers` | nothing                | the actual result's length to `unsent` |
  */
 export class Share implements Waiter {
   private readonly budget: Budget

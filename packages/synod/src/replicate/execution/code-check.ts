@@ -4,6 +4,14 @@
  *
  * To prevent that, the sender describes what its code does with the input's fields (`ownUseOf`). The leader does the
  * same for its own code, and refuses the command if it would ignore a field that the sender uses (`checkedCommand`).
+ * For example, the input is `{ sku, note }`, and the sender's code keeps and reads both fields:
+ *
+ * | The leader's schema                         | The leader's function   | The command |
+ * | ------------------------------------------- | ----------------------- | ----------- |
+ * | removes `note`                              | (does not matter)       | is refused  |
+ * | is missing, or lets unknown fields through  | does not mention `note` | is refused  |
+ * | is missing, or lets unknown fields through  | mentions `note`         | runs        |
+ * | declares `note`                             | (does not matter)       | runs        |
  *
  * @module
  */
@@ -90,7 +98,7 @@ export function checkedCommand(request: Request, context: CheckContext): Eventua
   const wouldIgnore = (field: string): Rejected =>
     leaderIsOutdated(context, `would ignore the field ${field.slice(0, fieldLengthShown)} of ${name}`)
 
-  return andThen(validated(name, schema, givenInput), ({ value: validatedInput }) => {
+  const compareFields = ({ value: validatedInput }: { readonly value: unknown }): Eventually<CommandOperation> => {
     // The leader would ignore a field that its schema removes.
     const leaderUse = fieldUseOf(handler, givenInput, validatedInput)
     const dropped = fieldDroppedOnlyHere(leaderUse, senderUse)
@@ -106,7 +114,9 @@ export function checkedCommand(request: Request, context: CheckContext): Eventua
       if (field !== undefined) throw wouldIgnore(field)
       return checked
     })
-  })
+  }
+
+  return andThen(validated(name, schema, givenInput), compareFields)
 }
 
 /** An error message shows at most this many characters of a field's path. */

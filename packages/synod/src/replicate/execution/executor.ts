@@ -6,22 +6,13 @@
  * is usually a _run_, which records the command's writes and its outcome. For a call that was executed before, it is a
  * `repeat`, which only asks for the stored outcome. An operation is in flight until it is applied or fails.
  *
- * The executor starts the next command without waiting for the previous run to be applied, so the runs in flight form
- * a chain. Suppose that runs 1, 2 and 3 are in flight, each made on the writes of those before it, and that run 1 is
- * lost. Runs 2 and 3 must then have no effect either. To ensure that, each run leaves a unique number on the state, its
- * _stamp_, and names the stamp that it expects to find there. A run that finds another stamp is _void_. After such a
- * break in the chain, the executor waits until nothing is in flight, and starts the jobs of the void runs again in the
- * same order.
+ * The executor starts the next command without waiting for the previous run to be applied, so each run builds on those
+ * in flight. `RunChain` keeps track of them. If one is lost, the chain is _broken_, and the later jobs start again.
  *
  * @module
  */
-import { assert, Rejected, Unknown, type Failure } from '../../core/index.ts'
-import {
-  usualCommandRules,
-  type MachineContext,
-  type ReplicatedMachine,
-  type Speculation,
-} from '../../machine/index.ts'
+import { Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { usualCommandRules, type ReplicatedMachine, type Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import { Queue } from '../calls/queue.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
@@ -30,8 +21,9 @@ import type { MemberHost } from '../member-host.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
-import type { Job, JobOperation } from './job.ts'
-import { firstStampFrom, isVoidAfterApplying } from './stamps.ts'
+import type { Job } from './job.ts'
+import { RunChain } from './run-chain.ts'
+import { firstStampFrom } from './stamps.ts'
 import { Uncommitted } from './uncommitted.ts'
 
 interface ExecutorParts {
@@ -50,37 +42,8 @@ const sliceMs = 10
  * waits this many times as long as the last replay took.
  */
 const pauseFactor = 3
-/** The executor's limits are below the member's own, which leaves room for all other operations. */
-const inFlightMax = 8192
-const bytesInFlightMax = 32 * 2 ** 20
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
-
-/** A job whose operation has been proposed. It _lands_ when the member calls `applied` or `failed`. */
-class Flight implements MachineContext {
-  readonly job: Job
-  readonly operation: JobOperation
-  bytes = 0
-  hasLanded = false
-  private readonly executor: Executor
-
-  constructor(executor: Executor, job: Job, operation: JobOperation) {
-    this.executor = executor
-    this.job = job
-    this.operation = operation
-  }
-
-  applied(): void {
-    this.executor.applied(this)
-  }
-
-  /** Part of `MachineContext`, but called only for reads. */
-  readable(): void {}
-
-  failed(failure: Failure): void {
-    this.executor.failed(this, failure)
-  }
-}
 
 /** Runs the commands of the jobs that it is given, and proposes the resulting operations. */
 export class Executor {
@@ -91,12 +54,7 @@ export class Executor {
   /** Calls `requestTurn` later, once the member has finished the event that it is handling. */
   private readonly alarm: Alarm
   private waiting = new Queue<Job>()
-  /** In the order in which they were proposed. A landed flight stays here until all earlier ones have landed. */
-  private readonly flights = new Queue<Flight>()
-  private bytesInFlight = 0
-  /** The jobs whose operations were void. They start again with the next chain. */
-  private voided: Job[] = []
-  private isChainBroken = false
+  private readonly chain: RunChain
   private lastStamp: number
   /** While runs are in flight, no speculation begins before this time. See `pauseFactor`. */
   private pausedUntil = 0
@@ -108,6 +66,12 @@ export class Executor {
     this.parts = parts
     this.member = member
     this.alarm = member.alarm(() => this.requestTurn())
+    this.chain = new RunChain({
+      member,
+      machine: parts.machine,
+      restart: (jobs) => this.queueFirst(jobs),
+      landed: this.checkWaitingSoon,
+    })
     this.id = firstStampFrom(host.seed())
     this.lastStamp = this.id
 
@@ -159,7 +123,7 @@ export class Executor {
     if (!this.mayRun || !clock.read()) return retryMs
     if (!machine.canSpeculate) return busyMs
 
-    return this.flights.length === 0 ? 0 : Math.max(0, this.pausedUntil - this.member.now())
+    return this.chain.isEmpty ? 0 : Math.max(0, this.pausedUntil - this.member.now())
   }
 
   private get mayRun(): boolean {
@@ -167,15 +131,11 @@ export class Executor {
     // The cluster turns on the rule `runs` once all members have a release that can apply runs.
     const isEnabledInCluster = machine.state.rules.runs
     const isReady = state.allows.calls && isEnabledInCluster && this.storageRecordsWrites
-    return isReady && this.member.status.leading && !this.isChainBroken && this.hasCapacity
+    return isReady && this.member.status.leading && !this.chain.isBroken && this.chain.hasCapacity
   }
 
   private get storageRecordsWrites(): boolean {
     return this.parts.machine.state.recorder !== undefined
-  }
-
-  private get hasCapacity(): boolean {
-    return this.flights.length < inFlightMax && this.bytesInFlight < bytesInFlightMax
   }
 
   // Running
@@ -207,8 +167,8 @@ export class Executor {
     const turn = { state: this.parts.machine.state, uncommitted, speculation, member }
 
     const began = member.now()
-    this.isChainBroken = !this.replayFlights(speculation, uncommitted)
-    if (this.isChainBroken) return
+    this.chain.replay(speculation, uncommitted)
+    if (this.chain.isBroken) return
 
     let now = member.now()
     const replayMs = now - began
@@ -216,14 +176,14 @@ export class Executor {
     const sliceEnd = now + Math.max(sliceMs, replayMs)
 
     this.dropOverdue(now)
-    while (this.hasCapacity && now < sliceEnd) {
+    while (this.chain.hasCapacity && now < sliceEnd) {
       const job = this.waiting.shift()
       if (job === undefined) break
 
       const operation = job.start(turn)
       // A job that has nothing to propose is already finished.
       if (operation === undefined) job.applied()
-      else this.propose(job, operation)
+      else this.chain.propose(job, operation)
 
       if (operation?.type === 'run') uncommitted.add(operation)
       now = member.now()
@@ -232,62 +192,11 @@ export class Executor {
     this.pausedUntil = now + pauseFactor * replayMs
   }
 
-  /** Replays the runs in flight in the speculation. Returns false if one of them will not be applied. */
-  private replayFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
-    for (const { operation, hasLanded } of this.flights) {
-      if (hasLanded || operation.type !== 'run') continue
-      if (!speculation.follow(operation)) return false
-      uncommitted.add(operation)
-    }
-    return true
-  }
-
-  private propose(job: Job, operation: JobOperation): void {
-    const flight = new Flight(this, job, operation)
-
-    this.flights.push(flight)
-    flight.bytes = this.member.sendAccepted(operation, flight)
-    this.bytesInFlight += flight.bytes
-  }
-
-  // Results
-
-  /** Called directly after the flight's operation was applied, so the state still shows its effect. */
-  applied(flight: Flight): void {
-    const { job, operation } = flight
-    const { state } = this.parts.machine
-
-    const isVoid = isVoidAfterApplying(operation, state)
-    if (isVoid) this.voided.push(job)
-    else job.applied()
-
-    if (isVoid) this.isChainBroken = true
-    this.land(flight)
-  }
-
-  failed(flight: Flight, failure: Failure): void {
-    flight.job.dropped(failure)
-    this.isChainBroken = true
-    this.land(flight)
-  }
-
-  private land(flight: Flight): void {
-    assert(!flight.hasLanded, 'an operation gets one response')
-    flight.hasLanded = true
-    this.bytesInFlight -= flight.bytes
-    while (this.flights.first?.hasLanded === true) this.flights.shift()
-
-    if (this.flights.length === 0 && this.isChainBroken) this.startNewChain()
-    this.checkWaitingSoon()
-  }
-
-  private startNewChain(): void {
+  /** Puts these jobs ahead of the waiting ones. */
+  private queueFirst(jobs: readonly Job[]): void {
     const waiting = new Queue<Job>()
-    for (const job of [...this.voided, ...this.waiting]) waiting.push(job)
-
+    for (const job of [...jobs, ...this.waiting]) waiting.push(job)
     this.waiting = waiting
-    this.voided = []
-    this.isChainBroken = false
   }
 
   // Giving up
@@ -304,8 +213,7 @@ export class Executor {
   private end(): void {
     const stopped = new Unknown('this member has stopped', { code: 'stopping' })
 
-    for (const flight of this.flights) if (!flight.hasLanded) flight.job.dropped(stopped)
-    for (const job of this.voided.splice(0)) job.dropped(stopped)
+    this.chain.dropAll(stopped)
     this.dropWaiting(stopped)
   }
 }

@@ -1,34 +1,15 @@
-import {
-  hasGivenUp,
-  present,
-  Rejected,
-  Unknown,
-  Writer,
-  type Failure,
-  type NodeId,
-  type Term,
-} from '../../core/index.ts'
+import { hasGivenUp, Rejected, Unknown, type Failure, type Term } from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
-import { largeCommandBytes } from '../calls/command-size.ts'
 import type { LocalMember } from '../local-member.ts'
 import type { Signals } from '../signals.ts'
 import { abandoned, lostLeadersMax } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
-import { ownUseOf } from './code-check.ts'
 import type { SentCommand } from './execution.ts'
-import {
-  halfTimeoutsUntilResend,
-  inDoubt,
-  lostLeaders,
-  sessionExpired,
-  timeLeftOf,
-  tooLarge,
-  type AttemptNumber,
-  type Call,
-} from './forwarded-call.ts'
+import { inDoubt, lostLeaders, sessionExpired, timeLeftOf, type Call } from './forwarded-call.ts'
 import type { Intake } from './intake.ts'
-import { beginRequests, writeRequest, type Refusal } from './messages.ts'
+import type { Refusal } from './messages.ts'
+import { Outbox } from './outbox.ts'
 
 interface ForwarderParts {
   readonly member: Pick<
@@ -46,8 +27,6 @@ interface ForwarderParts {
  * the command's result committed meanwhile.
  */
 const abandonAfterTimeouts = 5
-/** Once a message has this size, further calls go into the next one. */
-const messageBytes = 256 * 1024
 
 /** The codes of refusals that may be temporary: another leader, or the same one later, may accept the call. */
 const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
@@ -58,30 +37,29 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-
  *
  * Each sending of a command is an _attempt_. An attempt may lead to an outcome, be refused by the leader, or get no
  * response at all. So `review` sends the command again after a pause, and to each new leader. The command fails as
- * `Rejected`, which promises that it is never applied, only if all of its attempts were refused.
+ * `Rejected`, which promises that it is never applied, only if all of its attempts were refused. The `Outbox` adds each
+ * attempt to `call.attempts`, and a refusal removes it, so that list has the attempts that may still be applied.
  *
  * A leader is _lost_ to a call if it was replaced without refusing the call. The command itself may have crashed it, so
  * a call that has lost too many leaders is abandoned.
  */
 export class Forwarder {
-  private readonly parts: ForwarderParts
   private readonly member: ForwarderParts['member']
   private readonly alarm: Alarm
   private readonly calls = new CallMap<Call>()
-  /** The buffer in which messages are encoded. */
-  private readonly out = new Writer(1024)
-  /** The calls to send at the end of the member's current tick (its step of work), so that they share a message. */
-  private outbox: Call[] = []
-  private lastAttempt: AttemptNumber = 0
+  private readonly outbox: Outbox
   /** The last term with a known leader. */
   private term: Term | undefined
   private isReviewScheduled = false
 
   constructor(parts: ForwarderParts) {
     const { member, intake, signals } = parts
-    this.parts = parts
     this.member = member
     this.alarm = member.alarm(() => member.enter(() => this.review()))
+    this.outbox = new Outbox(parts, {
+      isUnfinished: (call) => this.calls.get(call.command) === call,
+      fail: (call, reason) => this.fail(call, reason),
+    })
 
     signals.concluded.on(({ call, outcome }) => this.concluded(call, outcome))
     intake.ownCallRefused.on((refusal) => this.refused(refusal))
@@ -112,17 +90,7 @@ export class Forwarder {
     }
     this.calls.set(command, call)
     this.scheduleReview()
-
-    // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
-    // tick, unless that would overtake calls in the outbox.
-    const { leading, term } = this.member.status
-    if (leading && this.outbox.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
-    else this.sendSoon(call)
-  }
-
-  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
-  private get isEnabledInCluster(): boolean {
-    return this.parts.machine.rules.runs
+    this.outbox.sendNew(call)
   }
 
   /** Whether the command is still here, and no attempt of it can be applied. */
@@ -130,108 +98,9 @@ export class Forwarder {
     return this.calls.get(sent)?.attempts.length === 0
   }
 
-  private sendSoon(call: Call): void {
-    if (call.isInOutbox) return
-
-    call.isInOutbox = true
-    this.outbox.push(call)
-    this.member.requestTick()
-  }
-
-  // Sending
-
-  /** Empties the outbox at the end of a tick. A call that cannot be sent now is picked up again by `review`. */
+  /** Called at the end of each of the member's ticks. Sends the calls that have collected during it. */
   sendWaiting(): void {
-    if (this.outbox.length === 0) return
-
-    const { leader, term } = this.member.status
-    const canSend = leader !== undefined && this.isEnabledInCluster
-    const calls: Call[] = []
-    for (const call of this.outbox) {
-      call.isInOutbox = false
-      if (canSend && this.maySend(call, term)) calls.push(call)
-    }
-    this.outbox = []
-    if (leader === undefined) return
-
-    if (leader === this.member.self) {
-      for (const call of calls) this.handOver(call, term)
-    } else {
-      this.transmit(calls, leader, term)
-    }
-  }
-
-  /** False if the call has ended, was cancelled, or has lost too many leaders. */
-  private maySend(call: Call, term: Term): boolean {
-    const { caller } = call.sent
-    if (this.calls.get(call.command) !== call || caller?.cancelled === true) return false
-
-    // The first comparison is a shortcut: a call cannot have lost more leaders than it has attempts.
-    return call.attempts.length < lostLeadersMax || lostLeaders(call, term) < lostLeadersMax
-  }
-
-  /** Passes a call directly to the intake, because this member leads. */
-  private handOver(call: Call, term: Term): void {
-    const attempt = ++this.lastAttempt
-    const now = this.member.now()
-    const until = now + timeLeftOf(call, now)
-
-    this.noteAttempt(call, attempt, term, now)
-    this.parts.intake.accept({ origin: this.member.self, attempt, command: call.command, until })
-  }
-
-  /** Sends calls to another member, in as many messages as they need. */
-  private transmit(calls: readonly Call[], leader: NodeId, term: Term): void {
-    const { out } = this
-    const now = this.member.now()
-
-    let next = 0
-    while (next < calls.length) {
-      const attempt = ++this.lastAttempt
-      out.reset()
-      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version })
-
-      const included: Call[] = []
-      while (next < calls.length && out.length < messageBytes) {
-        const call = present(calls[next], 'the index is within the array')
-        if (this.addToMessage(call, now)) included.push(call)
-        next++
-      }
-
-      // The encoded message is the start of the writer's buffer, which is called `control`.
-      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
-      for (const call of included) {
-        if (isSent) this.noteAttempt(call, attempt, term, now)
-        else call.resendAt = now + retryMs
-      }
-    }
-  }
-
-  /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
-  private addToMessage(call: Call, now: number): boolean {
-    const { out } = this
-    const { command, sent } = call
-    const { unvalidated } = sent
-    const start = out.length
-
-    // The leader may have older code. `use` lets it check that it would not ignore a field of the input.
-    const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
-    writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
-    // The whole request may exceed the limit for one command by a margin of `messageBytes`.
-    if (out.length - start <= largeCommandBytes + messageBytes) return true
-
-    this.fail(call, tooLarge(out.length - start))
-    out.length = start
-    return false
-  }
-
-  /** Records that a call was sent, and plans when to send it again. */
-  private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
-    const halfTimeouts = halfTimeoutsUntilResend(call)
-
-    call.attempts.push({ number, term })
-    call.resendAt = now + (halfTimeouts * this.member.electionTimeout) / 2
-    call.refusal = undefined
+    this.outbox.flush()
   }
 
   // Responses
@@ -306,7 +175,7 @@ export class Forwarder {
 
       if (now >= call.abandonAt) this.fail(call, abandoned())
       else if (this.isOverdue(call, now)) this.fail(call, this.overdueFailure(call))
-      else if (now >= call.resendAt) this.sendSoon(call)
+      else if (now >= call.resendAt) this.outbox.sendSoon(call)
     }
 
     if (!this.calls.isEmpty) this.scheduleReview()
@@ -337,7 +206,7 @@ export class Forwarder {
     if (call.refusal !== undefined) return call.refusal
     if (call.attempts.length > 0)
       return new Unknown('timed out: the command may have been applied, or may still be', { code: 'timeout' })
-    if (this.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
+    if (this.outbox.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
 
     return new Rejected(
       "`execution: 'leader'` needs a finalized upgrade: run this Synod release on all members, and call " +

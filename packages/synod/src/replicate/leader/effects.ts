@@ -4,6 +4,7 @@ import type { LocalMember } from '../local-member.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import type { Events } from '../streams/events.ts'
+import { PerformCalls } from './perform-calls.ts'
 import { RetrySchedule } from './retry-schedule.ts'
 
 /** The second argument of `perform`. */
@@ -32,20 +33,10 @@ export interface EffectsParts<Effect> {
   readonly log: Logger
 }
 
-/** A call of `perform` that is in progress. */
-interface Call {
-  readonly began: number
-  readonly controller: AbortController
-  /** Rejects the promise that waits for the call, although `perform` itself may still be running. */
-  readonly fail: (error: unknown) => void
-}
-
 /** Maximum number of effects that are started but not recorded. A new leader may repeat all of them. */
 const unrecordedMax = 5000
 /** Once an effect has failed this often, each failure is reported as an event. */
 const failuresBeforeReport = 3
-/** Calls that keep all other effects waiting for this long are reported. */
-const blockedMs = 10_000
 /** A `perform` that never waits must not block the event loop for longer than this. */
 const sliceMs = 10
 
@@ -79,23 +70,13 @@ export class Effects<Effect> {
 
   /** The IDs of the effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
-  /** The calls of `perform` in progress, by the effect's ID, oldest first. */
-  private readonly calls = new Map<number, Call>()
+  private readonly calls: PerformCalls
   /** The IDs of the effects that were performed here, but are not recorded in the log yet. */
   private readonly performed = new Set<number>()
 
   /** The effects that have failed under the current leadership. */
   private readonly retries = new RetrySchedule()
-  /**
-   * A failed call of `perform` keeps its place in `concurrency` for a moment. Otherwise, an outage in which every call
-   * fails at once would have all waiting effects tried in a burst. This is the number of places that are held so.
-   */
-  private heldPlaces = 0
-  /** When the held places become free again. */
-  private placesHeldUntil = 0
 
-  /** If no new call begins by this time, the calls in progress count as blocking the other effects. */
-  private blockedAt = Infinity
   /** When `beginMore` must yield to the event loop. */
   private sliceEnd = 0
   /** When `advance` last ran. Whatever was due by then has been dealt with, and needs no alarm. */
@@ -104,6 +85,7 @@ export class Effects<Effect> {
   constructor(parts: EffectsParts<Effect>) {
     this.parts = parts
     this.alarm = parts.member.alarm(() => this.advance())
+    this.calls = new PerformCalls(parts)
   }
 
   start(): void {
@@ -128,7 +110,7 @@ export class Effects<Effect> {
     const { member, machine, state } = this.parts
     this.advancedAt = member.now()
     if (!this.isStillLeading) this.endLeadership()
-    this.expireCalls()
+    this.calls.expire()
 
     const { leading, term } = member.status
     if (!leading || !state.allows.leaderWork || machine.effects.size === 0) return this.setAlarm()
@@ -138,7 +120,7 @@ export class Effects<Effect> {
       void this.catchUp(this.leadership)
     }
 
-    if (member.now() >= this.placesHeldUntil) this.heldPlaces = 0
+    this.calls.freeHeldPlacesIfDue()
     this.scan ??= machine.effects.keys()
     this.sliceEnd = member.now() + sliceMs
     this.reportIfBlocked()
@@ -147,38 +129,17 @@ export class Effects<Effect> {
 
   /** Sets the alarm for the next deadline. Other reasons to continue, such as a call's end, need no alarm. */
   private setAlarm(): void {
-    const { timeout } = this.parts
-    const [oldestCall] = this.calls.values()
-    const nextTimeout = (oldestCall?.began ?? Infinity) + timeout
-
-    const deadlines = [nextTimeout, this.blockedAt, this.placesHeldUntil, ...this.retries.nextTimes]
+    const deadlines = [...this.calls.deadlines, ...this.retries.nextTimes]
     this.alarm.at(Math.min(...deadlines.filter((time) => time > this.advancedAt)))
-  }
-
-  /** Fails and aborts the calls that have exceeded their timeout. */
-  private expireCalls(): void {
-    const { member, timeout } = this.parts
-    for (const call of this.calls.values()) {
-      // The oldest call comes first, so if this one still has time, all the others do.
-      if (member.now() - call.began < timeout) return
-
-      const error = new DOMException(
-        `\`perform\` took longer than the \`effectTimeout\` of ${timeout} ms`,
-        'TimeoutError',
-      )
-      call.fail(error)
-      call.controller.abort(error)
-    }
   }
 
   /** Warns once if slow calls have occupied all of `concurrency` for a long time, while other effects are waiting. */
   private reportIfBlocked(): void {
-    const { member, machine, concurrency, log, events } = this.parts
+    const { machine, log, events } = this.parts
     const waiting = machine.effects.size - this.begun.size
-    if (this.calls.size < concurrency || waiting <= 0 || member.now() < this.blockedAt) return
+    const ids = waiting > 0 ? this.calls.takeBlocking() : undefined
+    if (ids === undefined) return
 
-    this.blockedAt = Infinity
-    const ids = [...this.calls.keys()]
     log.warn('slow effects are blocking the others: lower `effectTimeout`, or raise `concurrentEffects`', {
       ids,
       waiting,
@@ -225,8 +186,8 @@ export class Effects<Effect> {
   }
 
   private get mayBegin(): boolean {
-    const { state, concurrency } = this.parts
-    const hasCapacity = this.calls.size + this.heldPlaces < concurrency && this.begun.size < unrecordedMax
+    const { state } = this.parts
+    const hasCapacity = this.calls.hasFreePlace && this.begun.size < unrecordedMax
     return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.isStillLeading
   }
 
@@ -281,28 +242,22 @@ export class Effects<Effect> {
   private async performOne(id: number, effect: Effect): Promise<void> {
     const began = this.parts.member.now()
     const controller = new AbortController()
-    this.blockedAt = began + blockedMs
 
     try {
       await new Promise<void>((resolve, fail) => {
-        this.calls.set(id, { began, controller, fail })
+        this.calls.add(id, { began, controller, fail })
         this.callPerform(id, effect, controller).then(resolve, fail)
       })
     } catch (error) {
       // A call that was aborted, as after a timeout, frees its place at once. A waiting effect then takes the place
       // before the slow effect is retried.
-      if (!controller.signal.aborted) this.holdPlace()
+      if (!controller.signal.aborted) this.calls.holdPlace()
       throw error
     } finally {
       this.calls.delete(id)
     }
 
     this.beginMore()
-  }
-
-  private holdPlace(): void {
-    if (this.heldPlaces === 0) this.placesHeldUntil = this.parts.member.now() + retryMs
-    this.heldPlaces++
   }
 
   /**
@@ -342,7 +297,7 @@ export class Effects<Effect> {
   private endLeadership(): void {
     if (this.leadership === undefined) return
 
-    for (const { controller } of this.calls.values()) controller.abort()
+    this.calls.abortAll()
     this.retries.clear()
     this.leadership = undefined
     this.scan = undefined

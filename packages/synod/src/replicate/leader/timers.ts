@@ -1,5 +1,4 @@
 import { isError, type Logger, type Rejected } from '../../core/index.ts'
-import { handlersOf } from '../../machine/index.ts'
 import type { MachineCode, MachineState, Operation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
@@ -8,7 +7,7 @@ import type { LocalMember } from '../local-member.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import type { Events } from '../streams/events.ts'
-import { membersWithOtherCommands } from './published.ts'
+import { suspendOrResume } from './timer-suspension.ts'
 
 interface TimersParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'submit' | 'isUnreachable'>
@@ -38,6 +37,10 @@ const sleepMaxMs = 1000
  * A deployment may remove the command that a timer is to run. The leader then _suspends_ the timers with that command,
  * which moves them from the state's `pending` timers to its `waiting` ones. It _resumes_ them when all members have the
  * command again. Suspending and resuming always come before firing.
+ *
+ * The leader fires timers only by a clock that it has verified with the other members. `clock.estimate()` returns the
+ * time without starting a verification. `clock.read()` puts the verified time into `clock.reading`, or returns false if
+ * a verification must finish first.
  *
  * One alarm drives all of this. It runs `advance` when the earliest timer is due, and whenever something has changed.
  */
@@ -109,8 +112,7 @@ export class Timers {
   private timeToSleep(): number {
     const { clock } = this.parts
 
-    // Before a member uses its clock, it verifies the time with the other members. The end of that verification calls
-    // `advance` anyway, so the longest sleep will do meanwhile.
+    // The end of a verification calls `advance` anyway, so without an estimate the longest sleep will do.
     const now = clock.estimate()
     if (now === undefined) return sleepMaxMs
     if (now < this.awaitedTime) return Math.min(this.awaitedTime - now, sleepMaxMs)
@@ -123,38 +125,11 @@ export class Timers {
 
   /** Returns the operation that suspends or resumes timers, if one is needed. */
   private neededSuspendOrResume(): Operation | undefined {
-    const { machine, code } = this.parts
+    const { machine } = this.parts
     // Timers can be suspended only after the Synod upgrade that sets the rule `keptTimers`.
     if (!machine.rules.keptTimers || !this.mayFire) return undefined
 
-    // `declared` is undefined if the machine has a single `apply` function, which takes any command.
-    const declared = handlersOf(code.machine)?.at(machine.version)?.commands
-    const { pendingCommands, waitingCommands } = machine.system.timers
-
-    // Suspend the pending timers whose command is gone.
-    if (declared !== undefined) {
-      for (const command of pendingCommands.keys())
-        if (!declared.has(command)) return { type: 'suspendTimers', command }
-    }
-
-    // Resume the waiting timers whose command is back.
-    const isRunnable = (name: string): boolean => declared === undefined || declared.has(name)
-    const command = [...waitingCommands.keys()].find(isRunnable)
-    return command !== undefined && this.allHaveSameCommands() ? { type: 'resumeTimers', command } : undefined
-  }
-
-  /**
-   * Whether resuming is safe. A deployment can bring a command back without a new version of the machine, one member at
-   * a time. If a timer fired too early, a member that still lacks the command would have to stop.
-   */
-  private allHaveSameCommands(): boolean {
-    const { member, machine, code } = this.parts
-    const { committedMembership } = member.status
-    const differing = membersWithOtherCommands(committedMembership, code, machine.version)
-
-    // A member whose commands differ is ignored only if it is a non-voter and unreachable. Otherwise such a member
-    // could delay the timers forever.
-    return differing.every((id) => !committedMembership.voters.includes(id) && member.isUnreachable(id))
+    return suspendOrResume(this.parts)
   }
 
   /** Returns the number of timers that can be fired now, up to `limit`. */
@@ -168,7 +143,6 @@ export class Timers {
     const estimatedNow = Math.max(machine.clock, clock.estimate() ?? 0)
     if (timers.firstTime > estimatedNow) return 0
 
-    // `read` puts the verified time into `clock.reading`, or returns false if the clock must be verified first.
     if (!clock.read()) return 0
 
     return timers.countThrough(Math.max(machine.clock, clock.reading), limit)

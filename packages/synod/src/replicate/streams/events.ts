@@ -1,4 +1,4 @@
-import type { Index, NodeId } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
 import type { MachineState } from '../../machine/index.ts'
 import { isHealthy } from '../../member/index.ts'
 import type { Alarm } from '../alarm.ts'
@@ -10,6 +10,7 @@ import type { Transitions } from '../transitions.ts'
 import type { VersionSwitch } from '../upgrade/version-switch.ts'
 import type { ClusterEvent, ReplicatedEvent } from './event-types.ts'
 import { Feed } from './feed.ts'
+import { ReadinessCheck, type Readiness } from './readiness.ts'
 
 interface EventsParts {
   readonly member: Pick<LocalMember, 'alarm'>
@@ -21,9 +22,6 @@ interface EventsParts {
   readonly versionSwitch: Pick<VersionSwitch, 'events'>
   readonly signals: Signals
 }
-
-/** Whether this member can serve calls, as an event: `ready`, `quorum-lost` or `unhealthy`. */
-type Readiness = Exclude<ReplicatedEvent, { type: 'leader' }>
 
 /**
  * Implements `Replicated.events` and `Replicated.ready`. Whenever something may have changed, `update` looks at the
@@ -41,19 +39,13 @@ export class Events {
   private leader: NodeId | undefined
   /** The last reported readiness. Undefined while the member starts, and once it has stopped. */
   private readiness: Readiness | undefined
-  /**
-   * After a loss of the quorum, the member must apply the log up to this index before it is ready again. The value is:
-   *
-   * - 0 as long as the quorum has never been lost
-   * - undefined while the quorum is lost
-   * - afterwards, the first commit index that a quorum has confirmed again
-   */
-  private readyAtIndex: Index | undefined = 0
+  private readonly readinessCheck: ReadinessCheck
   private isStopped = false
 
   constructor(parts: EventsParts) {
     this.parts = parts
     this.alarm = parts.member.alarm(() => this.update())
+    this.readinessCheck = new ReadinessCheck(parts)
 
     const { state, signals } = parts
     const { statusChanged, healthChanged, migrated } = signals
@@ -87,7 +79,7 @@ export class Events {
 
   private update(): void {
     const { watched, versionSwitch } = this.parts
-    const { status, reads, health } = watched
+    const { status } = watched
     if (this.isStopped) return
 
     if (status.leader !== this.leader) {
@@ -95,11 +87,7 @@ export class Events {
       this.addToBothFeeds(this.leaderEvent())
     }
 
-    // `confirmations.index` is the highest commit index that a quorum has confirmed for a read.
-    if (health.own.isQuorumLost) this.readyAtIndex = undefined
-    else this.readyAtIndex ??= reads.confirmations.index
-
-    const readiness = this.currentReadiness()
+    const readiness = this.readinessCheck.update({ isStarting: this.readiness === undefined })
     if (readiness !== undefined && readiness.type !== this.readiness?.type) this.addToBothFeeds(readiness)
     this.readiness = readiness ?? this.readiness
 
@@ -132,42 +120,6 @@ export class Events {
       .filter(({ condition }) => !isHealthy(condition))
       .map(({ id, condition }) => [nameIn(id), condition] as const)
     return { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) }
-  }
-
-  /** Returns undefined if the last readiness still stands, as while the member waits for a quorum or catches up. */
-  private currentReadiness(): Readiness | undefined {
-    const { watched, state, transitions } = this.parts
-    const { applied, health } = watched
-    if (health.own.isQuorumLost) return { type: 'quorum-lost' }
-    if (health.own.problem !== undefined) return { type: 'unhealthy', reason: health.own.problem }
-
-    const inDoubt = (): Readiness => ({ type: 'unhealthy', reason: transitions.obstacle ?? state.name })
-    switch (state.name) {
-      // This member's data differs from that of other members.
-      case 'disputed':
-      case 'repairing':
-        return inDoubt()
-
-      // The member waits for others to confirm its data. Directly after a start, that is just a part of catching up.
-      case 'comparing':
-        return this.readiness === undefined ? undefined : inDoubt()
-
-      // In a rolling restart, the operator stops the next member as soon as this one is `ready`. The cluster then
-      // depends on this member's vote, so serving is not enough: the member must also be healthy and up to date.
-      case 'serving': {
-        const isUpToDate = this.readyAtIndex !== undefined && applied >= this.readyAtIndex
-        return isHealthy(health.condition) && isUpToDate ? { type: 'ready' } : undefined
-      }
-
-      // All members await an upgrade at the same moment. Reporting that would take them all out of service at once.
-      case 'awaitingUpgrade':
-        return undefined
-
-      case 'catchingUp':
-      case 'closing':
-      case 'stopped':
-        return undefined
-    }
   }
 
   private leaderEvent(): ReplicatedEvent {

@@ -1,12 +1,13 @@
 import { isError, Rejected, type Failure } from '../../core/index.ts'
 import { decodeValue, isPosition, type LoggedEvent, type MachineState } from '../../machine/index.ts'
 import { abortable } from '../abort.ts'
-import { Alarm, retryMs } from '../alarm.ts'
+import { retryMs } from '../alarm.ts'
 import { asRejected, type LocalMember } from '../local-member.ts'
 import type { MemberHost } from '../member-host.ts'
 import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import { closable } from './closable.ts'
+import { SubscriberWaits } from './subscriber-waits.ts'
 
 /** Options for `subscribe`. */
 export interface SubscribeOptions {
@@ -50,31 +51,20 @@ const sliceMs = 25
  */
 export class Subscriptions {
   private readonly parts: SubscriptionsParts
-  /** One function for each `waitUntil` in progress. It is called after every change, to check the awaited condition. */
-  private readonly waits = new Set<() => void>()
-  /** Set by `end`. `why` is undefined if the member was closed normally. */
-  private ended: { readonly why: string | undefined } | undefined
+  private readonly waits: SubscriberWaits
   /** For each new subscription that waits for its starting position, the function that resolves its promise. */
   private readonly awaitingStart: ((position: string | Failure) => void)[] = []
-  private readonly alarm: Alarm
 
   constructor(parts: SubscriptionsParts) {
     this.parts = parts
-    // This alarm belongs to the host and not to the member, because it must still ring after the member has stopped.
-    this.alarm = new Alarm(parts.host, () => {
-      for (const wait of this.waits) wait()
-    })
+    this.waits = new SubscriberWaits(parts.host)
 
     const { state, signals } = parts
     // The position changes when a command emits events, and when a snapshot replaces the state.
-    signals.emitted.on(() => this.recheckWaits())
-    signals.replaced.on(() => this.recheckWaits())
+    signals.emitted.on(() => this.waits.recheck())
+    signals.replaced.on(() => this.waits.recheck())
     signals.opened.on(() => this.stateChanged())
     state.changed.on(() => this.stateChanged())
-  }
-
-  private recheckWaits(): void {
-    if (this.waits.size > 0) this.alarm.soon()
   }
 
   /**
@@ -84,7 +74,7 @@ export class Subscriptions {
   private stateChanged(): void {
     const position = this.startingPositionNow()
     if (position !== undefined) for (const resolve of this.awaitingStart.splice(0)) resolve(position)
-    this.recheckWaits()
+    this.waits.recheck()
   }
 
   /**
@@ -100,8 +90,7 @@ export class Subscriptions {
 
   /** Ends all subscriptions. If `why` is set, they throw an error with that message. */
   end(why: string | undefined): void {
-    this.ended ??= { why }
-    this.recheckWaits()
+    this.waits.end(why)
   }
 
   /**
@@ -157,14 +146,14 @@ export class Subscriptions {
       // pause after each time slice.
       const hasBacklog = machine.position !== position
       if (hasBacklog && member.now() - sliceBegan < sliceMs) continue
-      if (hasBacklog) await this.sleep(0, signal)
+      if (hasBacklog) await this.waits.sleep(0, signal)
       sliceBegan = member.now()
     }
 
     // Unless the signal was aborted, the member has stopped. Wait for `end`, which tells whether that is an error.
-    await this.waitForEnd(signal)
-    if (signal?.aborted !== true && this.ended?.why !== undefined)
-      throw new Rejected(this.ended.why, { code: 'stopping' })
+    await this.waits.untilEnd(signal)
+    const why = this.waits.ended?.why
+    if (signal?.aborted !== true && why !== undefined) throw new Rejected(why, { code: 'stopping' })
   }
 
   private mustStopDelivering(signal: AbortSignal | undefined): boolean {
@@ -177,7 +166,7 @@ export class Subscriptions {
    */
   private async eventsAfter(position: string, signal: AbortSignal | undefined): Promise<readonly LoggedEvent[]> {
     const { machine, state } = this.parts
-    await this.waitUntil(() => machine.position !== position && state.allows.localReads, signal)
+    await this.waits.until(() => machine.position !== position && state.allows.localReads, signal)
 
     let events = machine.system.events.after(position)
     if (events === 'ahead') {
@@ -203,41 +192,8 @@ export class Subscriptions {
       const read = await member.read(() => machine.position)
       if (!isError(read)) return read.state
       if (this.mustStopDelivering(signal)) return asRejected(read)
-      await this.sleep(retryMs, signal)
+      await this.waits.sleep(retryMs, signal)
     }
-  }
-
-  private async sleep(delay: number, signal: AbortSignal | undefined): Promise<void> {
-    let hasRung = false
-    const cancel = this.parts.host.startTimer(delay, () => {
-      hasRung = true
-      this.recheckWaits()
-    })
-
-    await this.waitUntil(() => hasRung, signal)
-    cancel()
-  }
-
-  /** Waits until the signal is aborted or `end` is called. There is no other condition to wait for. */
-  private waitForEnd(signal: AbortSignal | undefined): Promise<void> {
-    return this.waitUntil(() => false, signal)
-  }
-
-  /** Waits until the condition holds, the signal is aborted, or `end` is called. */
-  private async waitUntil(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
-    const isDone = (): boolean => condition() || signal?.aborted === true || this.ended !== undefined
-    if (isDone()) return
-
-    await new Promise<void>((resolve) => {
-      const check = (): void => {
-        if (!isDone()) return
-        this.waits.delete(check)
-        signal?.removeEventListener('abort', check)
-        resolve()
-      }
-      this.waits.add(check)
-      signal?.addEventListener('abort', check)
-    })
   }
 }
 

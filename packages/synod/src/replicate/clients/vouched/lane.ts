@@ -2,6 +2,7 @@ import { assert, Rejected, Unknown, type Failure } from '../../../core/index.ts'
 import { batchCallsMax, batchWindow } from '../../../machine/signed/batch.ts'
 import { Queue } from '../../calls/queue.ts'
 import type { Link } from '../link.ts'
+import { BatchSpacing } from './batch-spacing.ts'
 import type { Panel } from './panel.ts'
 import type { PendingCall } from './pending-call.ts'
 import { Poll } from './poll.ts'
@@ -36,12 +37,6 @@ interface Batch {
   proposer: Link | undefined
 }
 
-/**
- * The members allow a client only `batchWindow` batches in flight. If each call went out at once in a batch of its own,
- * a burst of calls would use them all up, and the next calls would wait for a whole round trip. So only this many
- * batches are sent without a pause. The others are spaced evenly over a round trip, and collect more calls meanwhile.
- */
-const unspacedBatches = 4
 /** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
 const lengthInFlightMax = 8 * 2 ** 20
 /**
@@ -56,8 +51,16 @@ const splitsMax = 3
  *
  * Each batch goes to all members, and one of them is asked to propose it to the cluster. If the batch takes too long,
  * it is _late_, and all members are asked to propose it. Each member signs an answer with the outcomes of the calls. An
- * outcome is proven once f + 1 members report it, because one of them must be correct. A query without a proven outcome
- * goes into another batch. A command never does, because it could then be applied twice.
+ * outcome is proven once f + 1 members report it, because one of them must be correct.
+ *
+ * A query without a proven outcome goes into another batch. A command never does, because it could be applied twice:
+ *
+ * | The answers about a call are | A command            | A query                                     |
+ * | ---------------------------- | -------------------- | ------------------------------------------- |
+ * | `agreed`: f + 1 are equal    | gets that outcome    | gets that outcome                           |
+ * | `open`: more may come        | waits                | waits, or is repeated if its batch is stuck |
+ * | `missing`: outcome not known | fails as `Unknown`   | is repeated                                 |
+ * | `split`: members differ      | fails as `Unknown`   | is repeated, and fails after `splitsMax`    |
  *
  * A call is _settled_ once its caller has a response: an outcome, an error, or the caller's own abort.
  */
@@ -76,10 +79,7 @@ export class Lane {
   private readonly batches = new Set<Batch>()
   private lengthInFlight = 0
   private lastSequence = 0
-  /** How long the last batch took. */
-  private latencyMs = 0
-  /** The earliest time for the next batch, if batches are being spaced out. */
-  private nextSendAt = 0
+  private readonly spacing = new BatchSpacing()
 
   constructor(parts: LaneParts) {
     this.parts = parts
@@ -115,7 +115,7 @@ export class Lane {
 
     while (this.hasUnsent && this.hasCapacity) {
       const isFull = this.waiting.length >= batchCallsMax
-      if (this.batches.size >= unspacedBatches && !isFull && now < this.nextSendAt) return this.nextSendAt
+      if (!isFull && this.spacing.mustWait(this.batches.size, now)) return this.spacing.nextSendAt
 
       const calls = this.takeCalls()
       // All the calls may have been aborted or have timed out.
@@ -129,8 +129,7 @@ export class Lane {
 
       this.batches.add(batch)
       this.lengthInFlight += poll.question.text.length
-      const spacedBatches = batchWindow - unspacedBatches
-      this.nextSendAt = now + this.latencyMs / spacedBatches
+      this.spacing.sent(now)
       this.ask(batch, links, now)
     }
     return undefined
@@ -227,9 +226,8 @@ export class Lane {
     }
     if (hasOpen) return
 
-    // `latencyMs` sets the pauses between batches, and one slow batch must not make them too long. So cap it at the
-    // timeout for a batch of length 0.
-    this.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
+    // One slow batch must not make the pauses between batches too long, so cap it at the timeout for an empty batch.
+    this.spacing.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
     this.finish(batch)
   }
 

@@ -10,7 +10,7 @@ import type { RouterOptions } from '../router.ts'
 import type { Transport } from '../transport.ts'
 import type { ClientKeys } from './keys.ts'
 import { Lane } from './lane.ts'
-import { overviewQuery, type Overview } from './overview.ts'
+import { OverviewKeeper } from './overview-keeper.ts'
 import { Panel } from './panel.ts'
 import { PendingCall } from './pending-call.ts'
 import { ProposerChoice } from './proposer-choice.ts'
@@ -21,19 +21,6 @@ import { VouchedEvents } from './vouched-events.ts'
 
 /** The resolution of timeouts. */
 const tickMs = 50
-/**
- * To recognize a repeated batch, the members remember its client. They remember only a limited number of clients, and a
- * faulty member can push this one out by having 100,000 batches applied. The members apply a forgotten client's batch
- * only if it was signed with a recent overview of the cluster (see `VouchedClient`).
- *
- * So if none of its batches has been applied for this long, the client assumes that it may have been forgotten, and
- * gets a new overview before it signs another batch.
- */
-const forgottenAfterMs = 5000
-/** How often a busy client gets a new overview, to notice changes of the membership. */
-const overviewEveryMs = 30_000
-/** How often it gets one while its batches take too long, because a change of the membership may be the reason. */
-const overviewWhileLateMs = 2000
 /** The connections that are being established get this long to complete after the last call. */
 const lingerMs = 500
 
@@ -44,8 +31,8 @@ const lingerMs = 500
  * Its `Panel` holds the connections to the members. Two `Lane`s, one for commands and one for queries, collect calls
  * into batches, send each batch to the members as a `Question`, and wait for enough equal answers.
  *
- * This class drives the panel and the lanes. It also keeps a recent _overview_, which it needs to sign a batch: the
- * cluster's ID, its voters, and the number of commands that it has applied.
+ * To sign a batch, the client needs a recent _overview_: the cluster's ID, its voters, and the number of commands that
+ * it has applied. The `OverviewKeeper` gets that. This class drives the panel, the lanes and the keeper.
  */
 export class VouchedClient implements Transport {
   private readonly options: RouterOptions
@@ -56,12 +43,7 @@ export class VouchedClient implements Transport {
   private readonly queryLane: Lane
   /** For each subscription, a function that makes it check for new events. */
   private readonly subscriptionWakers = new Set<() => void>()
-  private overview: Overview | undefined
-  /** When the last overview arrived. */
-  private overviewAt = -Infinity
-  /** The query in flight with which the client refreshes its overview, if any. */
-  private refreshCall: PendingCall | undefined
-  private refreshBeganAt = -Infinity
+  private readonly overviews: OverviewKeeper
   /**
    * How many new subscriptions still wait for the position at which they start. No commands are sent meanwhile, so that
    * those subscriptions do not miss the commands' events.
@@ -91,13 +73,22 @@ export class VouchedClient implements Transport {
       about: 'queries',
       write: (queries) => questionOf('queries', writeQueryBatch(newNonce(), queries)),
     })
+    this.overviews = new OverviewKeeper({
+      panel,
+      timeout,
+      changed,
+      commandLane: this.commandLane,
+      queryLane: this.queryLane,
+      send: (query) => this.add(this.queryLane, query),
+      failWaiting: (failure) => this.failWaiting(failure),
+    })
   }
 
   /** Encodes and signs the batch with the number `sequence`. `lowest` is the number of the oldest unfinished batch. */
   private signCommands(commands: readonly string[], sequence: number, lowest: number): Question {
     const { signer, privateKey } = this.keys
     // Commands are sent only once there is an overview (see `maySign`), so the defaults are never used.
-    const { cluster = '', commands: since = 0 } = this.overview ?? {}
+    const { cluster = '', commands: since = 0 } = this.overviews.newest ?? {}
 
     // `since`, the cluster's count of commands, tells the members how recent the overview was.
     const head = { cluster, signer, id: this.options.client, sequence, lowest, since }
@@ -129,7 +120,7 @@ export class VouchedClient implements Transport {
 
   /** Finds the position of the newest event, at which a new subscription starts. An overview contains it. */
   private findPosition(resolve: Call['resolve'], reject: Call['reject'], signal: AbortSignal | undefined): void {
-    const call = this.overviewCall((overview) => {
+    const call = this.overviews.query((overview) => {
       this.pendingPositions--
       if (isError(overview)) reject(overview)
       else resolve(overview.position)
@@ -137,62 +128,6 @@ export class VouchedClient implements Transport {
 
     this.pendingPositions++
     this.add(this.queryLane, call, signal)
-  }
-
-  // The overview
-
-  /** Returns a query for an overview. Its result is adopted, and then passed to `done`. */
-  private overviewCall(done: (overview: Overview | Failure) => void): PendingCall {
-    const finish = (overview: Overview | Failure): void => {
-      if (!isError(overview)) this.adopt(overview)
-      done(overview)
-      this.schedule()
-    }
-
-    const until = performance.now() + this.timeout
-    return new PendingCall(overviewQuery, until, (overview) => finish(overview as Overview), finish)
-  }
-
-  private adopt(overview: Overview): void {
-    this.overviewAt = performance.now()
-
-    // Overviews may arrive out of order, and an older one could bring a removed member back.
-    if (overview.index < (this.overview?.index ?? 0)) return
-    this.overview = overview
-    this.panel.adopt(overview)
-  }
-
-  /** Asks for a new overview if the last one is old, or if commands are waiting that may not be signed with it. */
-  private refreshIfDue(now: number): void {
-    const { commandLane, queryLane, overviewAt } = this
-    const hasHadLateBatch = Math.max(commandLane.lateAt, queryLane.lateAt) > overviewAt
-    const interval = hasHadLateBatch ? overviewWhileLateMs : overviewEveryMs
-    const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= interval
-
-    const isNeeded = commandLane.hasUnsent && !this.maySign(now)
-    if (this.refreshCall !== undefined || !(isOld || isNeeded)) return
-
-    this.refreshBeganAt = now
-    this.refreshCall = this.overviewCall((overview) => {
-      this.refreshCall = undefined
-      // If no overview can be had, the waiting calls fail for the same reason. The exception is a timeout
-      // (`no-leader`), because calls that began later still have time left.
-      if (isError(overview) && overview.detail.code !== 'no-leader') this.failWaiting(overview)
-    })
-    this.add(queryLane, this.refreshCall)
-  }
-
-  /**
-   * Whether another batch of commands may be signed with the current overview. The members may have forgotten this
-   * client, so both of these must hold:
-   *
-   * - The overview is newer than the members' last report that they do not know a command's outcome (`missedAt`).
-   * - Within `forgottenAfterMs`, an overview has arrived, or the members have agreed on a command's outcome
-   *   (`agreedAt`).
-   */
-  private maySign(now: number): boolean {
-    const { agreedAt, missedAt } = this.commandLane
-    return this.overviewAt > missedAt && now - Math.max(this.overviewAt, agreedAt) < forgottenAfterMs
   }
 
   // Subscriptions
@@ -237,7 +172,8 @@ export class VouchedClient implements Transport {
    * alive.
    */
   private get isBusy(): boolean {
-    const { subscriptionWakers, commandLane, queryLane, refreshCall } = this
+    const { subscriptionWakers, commandLane, queryLane } = this
+    const { refreshCall } = this.overviews
     if (subscriptionWakers.size > 0) return true
     return commandLane.hasCallsBeside(refreshCall) || queryLane.hasCallsBeside(refreshCall)
   }
@@ -263,14 +199,14 @@ export class VouchedClient implements Transport {
     if (this.timer === undefined) this.timer = setInterval(() => this.tick(), tickMs)
     else this.timer.ref()
     panel.connect(now)
-    this.refreshIfDue(now)
+    this.overviews.refreshIfDue(now)
 
     // Send nothing until f + 1 members are connected. Sending a command signs it, and from then on it may be applied.
     // A command that times out unsigned can instead be reported as certainly not applied.
     const { links } = panel
     if (links.length < answersNeededFrom(panel.voters)) return
 
-    const maySendCommands = this.pendingPositions === 0 && this.maySign(now)
+    const maySendCommands = this.pendingPositions === 0 && this.overviews.maySign(now)
     // `send` returns the time at which its lane wants to send the next batch, if it has one.
     const queriesAt = this.queryLane.send(links, now)
     const commandsAt = maySendCommands ? this.commandLane.send(links, now) : undefined

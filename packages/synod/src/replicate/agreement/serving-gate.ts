@@ -1,0 +1,129 @@
+import type { FaultModel, Index, Logger } from '../../core/index.ts'
+import type { ReplicatedMachine } from '../../machine/index.ts'
+import type { Alarm } from '../alarm.ts'
+import type { LocalMember } from '../local-member.ts'
+import type { Signals } from '../signals.ts'
+import type { ReplicaState } from '../states.ts'
+import { estimateDigestMs, peersRespondToCompare } from './comparison-requests.ts'
+import type { OutcomeGuard } from './outcome-guard.ts'
+import type { Quarantine } from './quarantine.ts'
+import type { Reporter } from './reporter.ts'
+
+interface GateParts {
+  readonly member: Pick<LocalMember, 'electionTimeout' | 'peersRespondTo' | 'now'>
+  readonly machine: Pick<ReplicatedMachine, 'state'>
+  readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'discardReports'>
+  readonly quarantine: Quarantine
+  readonly reporter: Pick<Reporter, 'own'>
+  readonly state: ReplicaState
+  readonly signals: Signals
+  readonly faultModel: FaultModel
+  readonly log: Logger
+}
+
+/**
+ * Under PBFT, a faulty member can push the others' reports out of the state with its own, so a confirmation may never
+ * come. A restarted member therefore waits for one only this many election timeouts.
+ */
+const byzantineElectionTimeouts = 5
+
+/**
+ * The members compare their states by putting checksums of them, called _reports_, into the log. This class keeps a
+ * member from serving calls until such a comparison has confirmed its state. There are three reasons to wait:
+ *
+ * | Reason                                         | Kept in                     | Replica's state |
+ * | ---------------------------------------------- | --------------------------- | --------------- |
+ * | It has started, or installed a peer's snapshot | `isUnproven`, in memory     | `comparing`     |
+ * | Its state has differed from a peer's           | `quarantine.doubt`, on disk | `disputed`      |
+ * | It is being repaired from its peers            | `quarantine.doubt`, on disk | `repairing`     |
+ */
+export class ServingGate {
+  /** True after a start, and after a peer's snapshot, until the state is confirmed or the member begins to serve. */
+  isUnproven = true
+  private readonly parts: GateParts
+  /** Makes the owner call `openIfByzantineWaitIsOver` again. */
+  private readonly alarm: Alarm
+  /** When the replica entered the state `comparing`. Infinity in any other state. */
+  private comparingSince = Infinity
+  /**
+   * Only a comparison after this index can end the wait. It is Infinity until the member has caught up, so that the old
+   * comparisons in a replayed log do not count.
+   */
+  private doubtedThrough: Index = Infinity
+
+  constructor(parts: GateParts, alarm: Alarm) {
+    this.parts = parts
+    this.alarm = alarm
+  }
+
+  /** The state that the replica must stay in, or undefined if it may serve. */
+  get requiredState(): 'comparing' | 'disputed' | 'repairing' | undefined {
+    const { quarantine, machine } = this.parts
+    // While a peer's release cannot compare, a doubt could never end, so it is ignored.
+    if (quarantine.doubt !== undefined && peersRespondToCompare(this.parts)) return quarantine.doubt
+
+    const { rules, commands } = machine.state
+    return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
+  }
+
+  /** This member's reports up to this index describe a state that it has thrown away, in a repair or at a restart. */
+  get discardedThrough(): Index {
+    const { quarantine, guard } = this.parts
+    return quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
+  }
+
+  /** Whether a comparison at this index is recent enough to end the wait. */
+  isRecent(index: Index): boolean {
+    return index > this.doubtedThrough
+  }
+
+  /** Only the first catch-up after a start or a snapshot counts: it replaces the Infinity. */
+  caughtUp(index: Index): void {
+    this.doubtedThrough = Math.min(this.doubtedThrough, index)
+  }
+
+  /** Called when the replica has entered another state, such as `serving`. */
+  stateChanged(): void {
+    const { state, member } = this.parts
+    if (state.allows.calls) this.isUnproven = false
+    this.comparingSince = state.name === 'comparing' ? member.now() : Infinity
+  }
+
+  /** Makes the member wait as after a start, because a peer's snapshot has replaced its state. */
+  requireNewConfirmation(): void {
+    this.isUnproven = true
+    this.doubtedThrough = Infinity
+  }
+
+  /** A peer has differed at this index. A majority in that comparison, or in a later one, ends the doubt. */
+  dispute(index: Index): void {
+    this.doubtedThrough = index - 1
+    this.parts.quarantine.suspect()
+  }
+
+  /** A majority shares this member's state at this index. */
+  confirm(index: Index): void {
+    const { guard, quarantine, log } = this.parts
+    if (!this.isRecent(index)) return
+
+    // Once the repair has ended, `discardedThrough` must still cover this member's reports on its old state.
+    if (quarantine.doubt === 'repairing') guard.discardReports(this.doubtedThrough)
+    if (quarantine.doubt !== undefined) log.info('a majority has confirmed this member’s state')
+    quarantine.confirm()
+    this.isUnproven = false
+  }
+
+  /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineElectionTimeouts`. */
+  openIfByzantineWaitIsOver(): void {
+    const { member, reporter, faultModel, signals, log } = this.parts
+    if (!faultModel.isByzantine) return
+
+    const digestMs = estimateDigestMs(reporter, 'background')
+    const until = this.comparingSince + byzantineElectionTimeouts * member.electionTimeout + digestMs
+    if (member.now() < until) return this.alarm.at(until)
+
+    log.warn('the members have not completed a comparison in time: this member serves without one')
+    this.isUnproven = false
+    signals.progressed.emit()
+  }
+}

@@ -1,0 +1,43 @@
+import type { VotesNote } from '../../machine/index.ts'
+import type { Verdict } from './verdicts.ts'
+
+const votesPerNoteMax = 10_000
+
+/**
+ * If `apply` throws on some member, the members vote through the log on whether that command is rejected. This class
+ * holds the numbers of the commands on which this member may still have to vote, and collects its votes into notes.
+ */
+export class UnvotedCommands {
+  private readonly commands = new Set<number>()
+
+  get isEmpty(): boolean {
+    return this.commands.size === 0
+  }
+
+  add(command: number): void {
+    this.commands.add(command)
+  }
+
+  /**
+   * Returns the next note to put into the log, if there is any vote to send. `voteOn` returns this member's vote on a
+   * command, or undefined if none is needed. Only then is the command removed, so a vote that gets lost is sent again.
+   */
+  nextNote(voters: number, voteOn: (command: number) => Verdict | undefined): VotesNote | undefined {
+    const votes: Record<Verdict, number[]> = { applied: [], rejected: [] }
+    let count = 0
+
+    for (const command of this.commands) {
+      const vote = voteOn(command)
+      if (vote === undefined) {
+        this.commands.delete(command)
+        continue
+      }
+
+      if (count >= votesPerNoteMax) break
+      votes[vote].push(command)
+      count++
+    }
+
+    return count === 0 ? undefined : { type: 'votes', voters, ...votes }
+  }
+}

@@ -1,0 +1,169 @@
+import { present, Writer, type Failure, type NodeId, type Term } from '../../core/index.ts'
+import type { Handlers, MachineState } from '../../machine/index.ts'
+import { retryMs } from '../alarm.ts'
+import { largeCommandBytes } from '../calls/command-size.ts'
+import type { LocalMember } from '../local-member.ts'
+import { lostLeadersMax } from './abandonment.ts'
+import { ownUseOf } from './code-check.ts'
+import {
+  halfTimeoutsUntilResend,
+  lostLeaders,
+  timeLeftOf,
+  tooLarge,
+  type AttemptNumber,
+  type Call,
+} from './forwarded-call.ts'
+import type { Intake } from './intake.ts'
+import { beginRequests, writeRequest } from './messages.ts'
+
+interface OutboxParts {
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'requestTick' | 'sendToPeer'>
+  readonly machine: Pick<MachineState, 'rules'>
+  readonly handlers: Handlers
+  /** Receives the calls if this member is the leader itself. */
+  readonly intake: Pick<Intake, 'accept'>
+}
+
+/** The `Forwarder`, which keeps each call until it has ended, and decides when to send it again. */
+interface OutboxOwner {
+  isUnfinished(call: Call): boolean
+  fail(call: Call, reason: Failure): void
+}
+
+/** Once a message has this size, further calls go into the next one. */
+const messageBytes = 256 * 1024
+
+/**
+ * With `execution: 'leader'`, only the leader runs commands. The outbox collects this member's calls during a tick (one
+ * step of the member's work), and then sends them to the leader together. Each sending of a call is an _attempt_.
+ */
+export class Outbox {
+  private readonly parts: OutboxParts
+  private readonly member: OutboxParts['member']
+  private readonly owner: OutboxOwner
+  /** The buffer in which messages are encoded. */
+  private readonly out = new Writer(1024)
+  private waiting: Call[] = []
+  private lastAttempt: AttemptNumber = 0
+
+  constructor(parts: OutboxParts, owner: OutboxOwner) {
+    this.parts = parts
+    this.member = parts.member
+    this.owner = owner
+  }
+
+  sendNew(call: Call): void {
+    // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
+    // tick, unless that would overtake calls in the outbox.
+    const { leading, term } = this.member.status
+    if (leading && this.waiting.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
+    else this.sendSoon(call)
+  }
+
+  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
+  get isEnabledInCluster(): boolean {
+    return this.parts.machine.rules.runs
+  }
+
+  sendSoon(call: Call): void {
+    if (call.isInOutbox) return
+
+    call.isInOutbox = true
+    this.waiting.push(call)
+    this.member.requestTick()
+  }
+
+  /** Empties the outbox at the end of a tick. A call that cannot be sent now is sent again later by the owner. */
+  flush(): void {
+    if (this.waiting.length === 0) return
+
+    const { leader, term } = this.member.status
+    const canSend = leader !== undefined && this.isEnabledInCluster
+    const calls: Call[] = []
+    for (const call of this.waiting) {
+      call.isInOutbox = false
+      if (canSend && this.maySend(call, term)) calls.push(call)
+    }
+    this.waiting = []
+    if (leader === undefined) return
+
+    if (leader === this.member.self) {
+      for (const call of calls) this.handOver(call, term)
+    } else {
+      this.transmit(calls, leader, term)
+    }
+  }
+
+  /** False if the call has ended, was cancelled, or may have crashed too many leaders. */
+  private maySend(call: Call, term: Term): boolean {
+    const { caller } = call.sent
+    if (!this.owner.isUnfinished(call) || caller?.cancelled === true) return false
+
+    // The first comparison is a shortcut: a call cannot have lost more leaders than it has attempts.
+    return call.attempts.length < lostLeadersMax || lostLeaders(call, term) < lostLeadersMax
+  }
+
+  /** Passes a call directly to the intake, because this member leads. */
+  private handOver(call: Call, term: Term): void {
+    const attempt = ++this.lastAttempt
+    const now = this.member.now()
+    const until = now + timeLeftOf(call, now)
+
+    this.noteAttempt(call, attempt, term, now)
+    this.parts.intake.accept({ origin: this.member.self, attempt, command: call.command, until })
+  }
+
+  /** Sends calls to another member, in as many messages as they need. */
+  private transmit(calls: readonly Call[], leader: NodeId, term: Term): void {
+    const { out } = this
+    const now = this.member.now()
+
+    let next = 0
+    while (next < calls.length) {
+      const attempt = ++this.lastAttempt
+      out.reset()
+      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version })
+
+      const included: Call[] = []
+      while (next < calls.length && out.length < messageBytes) {
+        const call = present(calls[next], 'the index is within the array')
+        if (this.addToMessage(call, now)) included.push(call)
+        next++
+      }
+
+      // The encoded message is the start of the writer's buffer, which is called `control`.
+      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
+      for (const call of included) {
+        if (isSent) this.noteAttempt(call, attempt, term, now)
+        else call.resendAt = now + retryMs
+      }
+    }
+  }
+
+  /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
+  private addToMessage(call: Call, now: number): boolean {
+    const { out } = this
+    const { command, sent } = call
+    const { unvalidated } = sent
+    const start = out.length
+
+    // The leader may have older code. `use` lets it check that it would not ignore a field of the input.
+    const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
+    writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
+    // The whole request may exceed the limit for one command by a margin of `messageBytes`.
+    if (out.length - start <= largeCommandBytes + messageBytes) return true
+
+    this.owner.fail(call, tooLarge(out.length - start))
+    out.length = start
+    return false
+  }
+
+  /** Records that a call was sent, and plans when to send it again. */
+  private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
+    const halfTimeouts = halfTimeoutsUntilResend(call)
+
+    call.attempts.push({ number, term })
+    call.resendAt = now + (halfTimeouts * this.member.electionTimeout) / 2
+    call.refusal = undefined
+  }
+}
