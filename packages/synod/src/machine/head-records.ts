@@ -14,6 +14,9 @@
  * | `effect:ID` | a pending effect |
  * | any other `KIND:NUMBER` | a "page" of timers, idempotency keys, events or clients, which `SystemState` manages |
  *
+ * For example, a save after commands 4 to 6 of session 1 writes their three outcomes as `results:1:4`. That record
+ * stays as it is while the session's `lowest` is 5 or 6. The first save after `lowest` has reached 7 deletes it.
+ *
  * @module
  */
 import { Malformed } from '../core/index.ts'
@@ -48,7 +51,13 @@ function effectKey(id: number): string {
   return `effect:${id}`
 }
 
-/** Tracks which records a storage has. `ReplicatedMachine` calls `read` at startup, and `changes` for each save. */
+/** Returns the number that follows the kind, such as 7 for `effect:7`. Returns NaN if the key has another kind. */
+function numberInKey(key: string, kind: 'effect' | 'results'): number {
+  const [kindOfKey, digits] = key.split(':')
+  return kindOfKey === kind ? Number(digits) : Number.NaN
+}
+
+/** Tracks which records a storage has. `read` is called at startup, and `changes` for each save. */
 export class HeadRecords {
   /** The ID of the newest effect at the time of the last save. IDs increase. */
   private lastSavedEffect = 0
@@ -68,17 +77,17 @@ export class HeadRecords {
     for (const [key, text] of records) {
       if (key === 'head' || isPageName(key)) continue
 
-      const [kind, digits] = key.split(':')
-      const effectOrSession = Number(digits)
-      if (kind === 'effect' && Number.isSafeInteger(effectOrSession)) {
-        effects.push([effectOrSession, decodeValue(text)])
+      const effectId = numberInKey(key, 'effect')
+      if (Number.isSafeInteger(effectId)) {
+        effects.push([effectId, decodeValue(text)])
         continue
       }
 
       // Any other record must hold the outcomes of a session that the head lists.
-      const ofSession = kind === 'results' ? outcomesBySession.get(effectOrSession) : undefined
+      const session = numberInKey(key, 'results')
+      const ofSession = outcomesBySession.get(session)
       if (ofSession === undefined) throw new Malformed(`the saved state has the unknown record ${key}`)
-      ofSession.push(this.readOutcomes(effectOrSession, text))
+      ofSession.push(this.readOutcomes(session, text))
     }
 
     this.lastSavedEffect = head.lastEffect

@@ -51,7 +51,13 @@ export class MachineCode {
 
   /**
    * Throws a `StorageFailure` unless this code can continue from a stored state. `head` has the state's version and
-   * kind, and the number of commands that it contains.
+   * kind, and the number of commands that it contains. For example, if this code supports versions 2 and 3:
+   *
+   * | The state's version | With data | Without data |
+   * |---|---|---|
+   * | 1 | Usable only if the machine `keepsAllMigrations` | Usable: it is replaced with a later initial state |
+   * | 2 or 3 | Usable | Usable |
+   * | 4 | Unusable | Unusable |
    */
   checkUsable(head: Head): void {
     const { version = 0, commands, kind } = head
@@ -63,8 +69,6 @@ export class MachineCode {
     this.checkKind('the snapshot', version, storedKind)
     if (this.canMigrate(version)) return
 
-    // Code must support the version of a state that has data. A state without data can be replaced with the initial
-    // state of a later version, so it is a problem only if this code has no such version.
     const isUnsupported = hasData ? !this.versions.includes(version) : this.isOlderThan(version)
     if (isUnsupported) throw this.unsupported(version)
   }
@@ -110,21 +114,22 @@ export class MachineCode {
   }
 
   private whyUnsupported(version: number): string {
+    const supported = this.supportedVersionsText
     if (this.isOlderThan(version))
       return (
-        `the cluster has switched to version ${version} of the state machine, but ${this.supportedVersionsText}. A cluster cannot be ` +
+        `the cluster has switched to version ${version} of the state machine, but ${supported}. A cluster cannot be ` +
         `downgraded: start this member with code that supports version ${version}`
       )
 
     const name = version === 0 ? 'version 0 (a machine without `version`)' : `version ${version}`
     if (this.canMigrate(version))
       return (
-        `this member must still apply commands of ${name} of the state machine, but ${this.supportedVersionsText}. Its data is ` +
+        `this member must still apply commands of ${name} of the state machine, but ${supported}. Its data is ` +
         `unchanged. ${migrationAdvice}`
       )
 
     return (
-      `this member must read a snapshot or commands of ${name} of the state machine, but ${this.supportedVersionsText}. Pass that ` +
+      `this member must read a snapshot or commands of ${name} of the state machine, but ${supported}. Pass that ` +
       "version's definition as `previous`"
     )
   }

@@ -76,7 +76,8 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { isStrict } = this.rules.command
-    this.switchSealing(isStrict)
+    if (isStrict) this.ensureSealed()
+    else this.ensureUnsealed()
 
     const result = this.definition.apply(this.state, command, context)
     if (isStrict) checkResult(result, this.state, this.initialShape)
@@ -108,21 +109,31 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     return shapes.get(definition)
   }
 
-  /** Prepares the state for a strict command (true) or a lenient one (false), unless it is prepared already. */
-  private switchSealing(isSealed: boolean): void {
-    if (isSealed === this.isSealed) return
+  /** Prepares the state for a strict command or a migration. */
+  private ensureSealed(): void {
+    if (this.isSealed) return
 
-    this.isSealed = isSealed
+    this.isSealed = true
+    // The copy is exactly what a member would have after restoring a snapshot: a field that is undefined is gone, for
+    // example. So a member that has restarted and one that has not accept the same commands.
+    this.copyStateIfJson()
+    this.sealState(this.state)
+  }
 
-    // A JSON state is copied in both directions. For a lenient command, the copy is a state that is not frozen. For a
-    // strict one, it is exactly what a member would have after restoring a snapshot: a field that is undefined is gone,
-    // for example. So a member that has restarted and one that has not accept the same commands.
+  /** Prepares the state for a lenient command, which may change it in place. */
+  private ensureUnsealed(): void {
+    if (!this.isSealed) return
+
+    this.isSealed = false
+    // The copy is not frozen.
+    this.copyStateIfJson()
+  }
+
+  private copyStateIfJson(): void {
     if (!this.hasSnapshotFormat) {
       this.state = JSON.parse(JSON.stringify(this.state))
       this.next = this.state
     }
-
-    if (isSealed) this.sealState(this.state)
   }
 
   /**
@@ -134,7 +145,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
-    this.switchSealing(true)
+    this.ensureSealed()
 
     // Run the migration of each version after the current one, up to `version`.
     for (const definition of this.definitions) {

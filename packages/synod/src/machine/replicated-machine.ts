@@ -1,7 +1,14 @@
 /**
  * The state machine that a member of `replicate()` runs. The member passes it each committed log entry, and asks it for
  * snapshots. An entry is a list of operations, which `MachineState` performs. A long entry is applied in several
- * _steps_, so that the member can serve its peers in between, or wait for the storage or for a vote.
+ * _steps_, so that the member can serve its peers in between. The member calls `applyInSteps` for the first step, and
+ * then `proceed` until that returns false. An unfinished step ends for one of three reasons:
+ *
+ * | Reason | The member calls `proceed` again |
+ * |---|---|
+ * | The time slice is over | After it has served its peers |
+ * | The storage is busy | When the storage wakes it, or shortly if the storage cannot |
+ * | The members must vote on a command | When the guard wakes it |
  *
  * Terms:
  * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts. To _save_ is
@@ -27,8 +34,9 @@ import type {
   StoredState,
 } from '../core/index.ts'
 import { databaseStorageOf } from './database-storage.ts'
-import { HeadRecords, recordsOf } from './head-records.ts'
-import { MachineState, Postponed } from './machine-state.ts'
+import { recordsOf } from './head-records.ts'
+import { Postponed } from './command-runner.ts'
+import { MachineState } from './machine-state.ts'
 import { readEntry } from './log/codec.ts'
 import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
@@ -45,6 +53,7 @@ import {
 import { OpenBackups } from './open-backups.ts'
 import { Speculation, type SpeculationParts } from './runs/speculation.ts'
 import { isRecordingStorage } from './runs/write-recorder.ts'
+import { SavedState } from './saved-state.ts'
 import { deferringErrors } from './deferring-errors.ts'
 import { MachineSink, MachineSnapshot } from './snapshot.ts'
 import type { Entry, StateParts } from './state-parts.ts'
@@ -99,12 +108,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** The last entry in which this process has run a command or a migration. */
   lastCommandIndex: Index = 0
   private readonly parts: MachineParts
-  /** What the storage's files contain: the index of the last entry, and the records of the head. */
-  private readonly inFiles = { index: 0, records: new HeadRecords() }
+  private readonly saved = new SavedState()
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
-  /** Set while saved timers and keys are still being indexed. */
-  private loading: Iterator<void> | undefined
   private appliedIndex: Index = 0
   /** The highest index passed to `requestSnapshot`, or 0. */
   private snapshotRequest: Index = 0
@@ -136,11 +142,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private loadSaved(progress: StorageProgress): void {
     const { state, parts } = this
 
-    const head = this.trackFiles(progress)
+    const head = this.saved.track(progress)
     parts.code.checkUsable(head)
     state.replace(head, state.system)
 
-    this.loading = state.system.loadRecords(progress.records)
+    this.saved.beginLoading(state.system, progress)
     let hasMoreToLoad = parts.loadsInSteps !== true
     while (hasMoreToLoad) hasMoreToLoad = this.loadMore()
 
@@ -153,16 +159,15 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** The interface through which the member saves the state to the storage's files, and makes them durable. */
   private storedStateFor(files: StorageFiles): StoredState {
-    const { inFiles, state, parts } = this
+    const { saved, state, parts } = this
     return {
       get index() {
-        return inFiles.index
+        return saved.index
       },
       save: (index) =>
         this.haltOnFailure(() => {
           this.beforeWritingState()
-          files.save(index, inFiles.records.changes(state))
-          inFiles.index = index
+          saved.save(files, index, state)
         }),
       sync: (done) => files.sync((error) => parts.enter(() => done(error))),
     }
@@ -174,20 +179,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.hasSaved = true
   }
 
-  /**
-   * Sets `inFiles` to what the storage's files contain, so that the next save writes only the difference. Returns the
-   * head that is in the records.
-   */
-  private trackFiles({ index, records }: StorageProgress): Head {
-    this.inFiles.index = index
-    return treatMalformedAsCorrupt(() => this.inFiles.records.read(records))
-  }
-
   /** Indexes some of the saved timers and keys. Returns true if more are left. */
   loadMore(): boolean {
-    const isDone = treatMalformedAsCorrupt(() => this.loading?.next().done) === true
-    if (isDone) this.loading = undefined
-    return this.loading !== undefined
+    return this.saved.loadMore()
   }
 
   /**
@@ -248,14 +242,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const entry = this.stage
     assert(entry.type === 'inEntry', 'an entry is being applied')
 
-    const { aroundStep } = this.parts
-    // A step returns whether the entry is unfinished. While the storage is busy, the step performs nothing.
-    const step = (): boolean => {
-      if (this.checkStorageBusy(control)) return true
-      return this.performOperations(entry, control)
-    }
-    const wrappedStep = aroundStep === undefined ? step : () => aroundStep(step)
-    const isUnfinished = this.haltOnFailure(wrappedStep) === true
+    const isUnfinished = this.haltOnFailure(() => this.step(entry, control)) === true
     this.parts.observer?.applied?.()
 
     if (isUnfinished && !this.hasHalted) {
@@ -269,6 +256,13 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     if (this.stage === entry) this.stage = { type: 'idle' }
     if (this.hasHalted) failAll(entry.contexts?.slice(entry.done), stoppedError)
     return false
+  }
+
+  /** Performs some operations, or none while the storage is busy. Returns true if the entry is unfinished. */
+  private step(entry: InEntry, control: ApplyControl | undefined): boolean {
+    const { aroundStep } = this.parts
+    const work = (): boolean => this.checkStorageBusy(control) || this.performOperations(entry, control)
+    return aroundStep === undefined ? work() : aroundStep(work)
   }
 
   /** Returns whether the storage is busy, and if so asks it to wake the member. */
@@ -321,9 +315,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private performNext(entry: InEntry): void {
     const { state } = this
     const operation = entry.operations[entry.done] as Operation
-    // A `performed` operation reports that an effect is done, so the next save must delete that effect's record.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
-      this.inFiles.records.effectPerformed(operation.effect)
+      this.saved.effectPerformed(operation.effect)
 
     const outcome = state.perform(operation, entry)
 
@@ -464,7 +457,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
         sink?.finish()
         const hasReplacedFiles = sink !== undefined && this.stored !== undefined
-        if (hasReplacedFiles) this.trackFiles({ index, records: headRecords })
+        if (hasReplacedFiles) this.saved.track({ index, records: headRecords })
         this.state.replace(head, system)
 
         this.digests.cancel()
@@ -515,15 +508,6 @@ function checkStorage({ code, options }: MachineParts, storage: MachineState['st
     )
   if (!isRecordingStorage(storage))
     throw new TypeError("`execution: 'leader'` needs the storage of `sqlite` or `collections`, without a wrapper")
-}
-
-/** Turns `Malformed` into a `StorageFailure`, which halts the member. */
-function treatMalformedAsCorrupt<Value>(read: () => Value): Value {
-  try {
-    return read()
-  } catch (error) {
-    throw error instanceof Malformed ? new StorageFailure(error.message, { code: 'corrupt', cause: error }) : error
-  }
 }
 
 /** Members validate what they put in the log, so an unreadable operation must come from another release of Synod. */

@@ -1,5 +1,6 @@
 import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
-import { barrierAt, headText, isBarrier, parseHead, type Head } from './log/head.ts'
+import { barrierAt, isBarrier } from './log/barrier.ts'
+import { headText, parseHead, type Head } from './log/head.ts'
 import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
 
 /**

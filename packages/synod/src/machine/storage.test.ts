@@ -116,7 +116,11 @@ test('a busy storage makes the member wait, and wait again if it is woken too ea
   const control = { isSliceOver: false, block }
   const entry = entryOf({ type: 'upgrade', version: 1, time: 0, kind: 'custom' })
 
-  // The storage is still busy at the first wake-up, and ready at the second.
+  // This loop plays the member:
+  //
+  // 1. `applyInSteps` finds the storage busy, and blocks the member.
+  // 2. The storage wakes the member too early. `proceed` finds it busy, and blocks the member again.
+  // 3. After the second wake-up the storage is ready, and `proceed` applies the upgrade, which resets the storage.
   const index = 1
   const noProposers = undefined
   let isWaiting = machine.applyInSteps(index, entry, noProposers, control)

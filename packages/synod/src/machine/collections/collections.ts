@@ -7,10 +7,8 @@
  *
  * @module
  */
-import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn } from '../api-types.ts'
-import type { Declarations, ExecutionOption } from '../handler-types.ts'
-import type { MachineApi } from '../api-types.ts'
-import type { HandlersFor, InputSchemas, None } from '../handler-types.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn, MachineApi } from '../api-types.ts'
+import type { Declarations, ExecutionOption, HandlersFor, InputSchemas, None } from '../handler-types.ts'
 import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
 import type { Machine } from '../machine.ts'
 import type { AnswerOf, EffectOf } from '../reply.ts'
@@ -161,19 +159,7 @@ function tablesMachine(
   if (last !== undefined && last !== version - 1)
     throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
 
-  const migrate = options.migrate?.bind(options)
-  // With declared commands, the text of `apply` says nothing about the user's code. `handlers.source`, the text of the
-  // commands, takes its place.
-  const userCode = handlers ? { ...options, apply: handlers.source } : { apply, migrate }
-  const newest: TablesVersion = {
-    version,
-    names: Object.keys(schema),
-    apply,
-    migrate,
-    source: sourceText(userCode),
-    migration: migrationText(options),
-  }
-
+  const newest = describeVersion(schema, apply, options, handlers)
   if (earlier instanceof TablesMachine)
     return new TablesMachine(earlier.plain, [...earlier.tablesVersions, newest], handlers)
 
@@ -184,6 +170,29 @@ function tablesMachine(
     throw new TypeError('migrate is required, to copy the state of `previous` into the tables')
 
   return new TablesMachine(earlier, [newest], handlers)
+}
+
+/** Describes one version, with the source texts from which a member notices that the user's code has changed. */
+function describeVersion(
+  schema: TableSchema,
+  apply: TablesDefinition['apply'],
+  options: AnyOptions,
+  handlers: Handlers | undefined,
+): TablesVersion {
+  const { version = 1 } = options
+  const migrate = options.migrate?.bind(options)
+
+  // With declared commands, the text of `apply` says nothing about the user's code. `handlers.source`, the text of the
+  // commands, takes its place.
+  const userCode = handlers ? { ...options, apply: handlers.source } : { apply, migrate }
+  return {
+    version,
+    names: Object.keys(schema),
+    apply,
+    migrate,
+    source: sourceText(userCode),
+    migration: migrationText(options),
+  }
 }
 
 /**

@@ -13,6 +13,7 @@ import { TablesSink } from './tables-sink.ts'
 import { TableView, type TableAccess } from './table-view.ts'
 import { lineOfWrite, parseWrite } from './table-writes.ts'
 import { Tree } from './tree.ts'
+import { UndoLog } from './undo-log.ts'
 
 /** The tables by name, as the user's code sees them. */
 type Views = Readonly<Record<string, TableView>>
@@ -35,14 +36,6 @@ interface Contents {
   readonly views: Views
 }
 
-/** An entry of an undo log. Putting `row` back under `key` undoes one write. */
-interface Replaced {
-  readonly tree: Tree
-  readonly key: TableKey
-  /** The row before the write, or an empty string if the key had none. */
-  readonly row: string
-}
-
 /**
  * One member's storage for a machine of `collections`. It keeps each table in memory as a `Tree` of _rows_, which are
  * entries in text form. The user's code gets a `TableView` of each table, which calls back `tree` and `put`.
@@ -56,14 +49,13 @@ interface Replaced {
  * With `execution: 'leader'`, only the leader runs commands, and the replicated log carries their writes. The leader's
  * state must not change before the members have agreed on those writes. So `writeRecorder` offers three steps:
  *
- * 1. `speculate` encloses a series of commands, each of which is committed or rolled back as usual. `commit` then moves
- *    the command's undo log to `speculationUndoLog`, with which the whole series is undone at its end.
+ * 1. `speculate` encloses a series of commands, and undoes all of them at its end, even the committed ones.
  * 2. `record` runs one command of that series, and collects its writes.
  * 3. `replay` later repeats the writes from the replicated log, on every member, including the leader.
  */
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, RecordingStorage, TableAccess {
   readonly writeRecorder: WriteRecorder = {
-    speculate: (work) => this.speculate(work),
+    speculate: (work) => this.undoLog.speculate(work),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes) => forEachWrite(writes, (line) => this.replayWrite(line)),
   }
@@ -73,10 +65,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private contents: Contents
   /** The contents before the tentative migration, which works on copies and needs no undo log. */
   private beforeMigration: Contents | undefined
-  /** The rows that the current command has replaced. */
-  private undoLog: Replaced[] = []
-  /** The rows that the committed commands of a speculation have replaced. Undefined outside a speculation. */
-  private speculationUndoLog: Replaced[] | undefined
+  private readonly undoLog = new UndoLog()
   /** Collects the current command's writes for the replicated log. It is set only while `record` runs. */
   private recordedWrites: Writes | undefined
   /** True only while the user's `apply` or `migrate` runs. */
@@ -112,13 +101,12 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   /** Writes to the tree, and returns the previous row. Outside a migration, that row also goes into the undo log. */
   private replace(tree: Tree, key: TableKey, row: string): string {
     const old = tree.put(key, row)
-
-    if (old !== row && this.beforeMigration === undefined) {
-      // An array key is copied, because the user's code may change the array later.
-      const keptKey = typeof key === 'object' ? [...key] : key
-      this.undoLog.push({ tree, key: keptKey, row: old })
-    }
+    if (old !== row && !this.isMigrating) this.undoLog.add(tree, key, old)
     return old
+  }
+
+  private get isMigrating(): boolean {
+    return this.beforeMigration !== undefined
   }
 
   /**
@@ -136,18 +124,6 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     // The result must be storable data. If it were a table or an iterator, it would show the effects of later commands.
     if (result !== undefined) checkValue(result, 'result')
     return result
-  }
-
-  /** Calls `work`, and then undoes all its writes, even the committed ones. */
-  private speculate(work: () => void): void {
-    const undoLog: Replaced[] = []
-    this.speculationUndoLog = undoLog
-    try {
-      work()
-    } finally {
-      this.speculationUndoLog = undefined
-      undo(undoLog)
-    }
   }
 
   /** Like `apply`, but also adds the command's writes to `writes`. */
@@ -218,20 +194,15 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   /** Keeps the tentative change, and returns whether there was one. */
   commit(): boolean {
-    const isChanged = this.undoLog.length > 0 || this.beforeMigration !== undefined
+    const isChanged = this.undoLog.hasWrites || this.isMigrating
 
-    // Inside a speculation, the change is kept only until the speculation ends.
-    if (this.speculationUndoLog !== undefined)
-      for (const replaced of this.undoLog) this.speculationUndoLog.push(replaced)
-
-    this.undoLog = []
+    this.undoLog.commit()
     this.beforeMigration = undefined
     return isChanged
   }
 
   rollback(): void {
-    undo(this.undoLog)
-    this.undoLog = []
+    this.undoLog.rollback()
     this.contents = this.beforeMigration ?? this.contents
     this.beforeMigration = undefined
   }
@@ -282,11 +253,6 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     const trees = new Map(definition.names.map((name) => [name, given.get(name) ?? new Tree()]))
     return { definition, trees, views: viewsOf(definition, this) }
   }
-}
-
-/** Undoes the writes of an undo log, newest first. */
-function undo(replaced: readonly Replaced[]): void {
-  for (const { tree, key, row } of replaced.toReversed()) tree.put(key, row)
 }
 
 function viewsOf({ names }: TablesDefinition, access: TableAccess): Views {

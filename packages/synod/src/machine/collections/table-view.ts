@@ -18,6 +18,9 @@ export interface TableAccess {
   limitsIteration?(): boolean
 }
 
+/** A side of a place in the order of keys. A forward iteration takes the rows `after` its place. */
+type Side = 'before' | 'after'
+
 /**
  * The `Table` that a user's commands and queries get. It checks keys, and converts between values and the text rows of
  * the table's tree. An empty row stands for a missing entry.
@@ -94,11 +97,7 @@ export class TableView implements Table<TableKey, unknown> {
    * The outer loop fetches a few rows from the tree, and the inner loop yields them. The caller may change the table
    * between two entries. The fetched rows are then stale, so the outer loop fetches again, from the last key yielded.
    */
-  private *entries(
-    start: IsBefore,
-    side: 'before' | 'after',
-    isOutside: (key: TableKey) => boolean,
-  ): Generator<[TableKey, unknown]> {
+  private *entries(start: IsBefore, side: Side, isOutside: (key: TableKey) => boolean): Generator<[TableKey, unknown]> {
     const budget = this.#access.limitsIteration?.() === true ? new IterationBudget(this.#name) : undefined
     let boundary = start
 
@@ -110,22 +109,35 @@ export class TableView implements Table<TableKey, unknown> {
 
       // `rows` is stale once the tree has counted another write, or a migration or a snapshot has replaced the tree.
       while (rows !== '' && tree.writes === writesAtFetch && this.#access.tree(this.#name) === tree) {
-        // Cut off the first row when going forward, and the last one when going backward.
-        const cutAt = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
-        const row = side === 'after' ? rows.slice(0, cutAt) : rows.slice(cutAt)
-        rows = side === 'after' ? rows.slice(cutAt) : rows.slice(0, cutAt)
+        const row = nearestRow(rows, side)
+        rows = withoutNearestRow(rows, row, side)
 
         const key = keyAt(row, 0)
         if (isOutside(key)) return
 
         budget?.spend(row, tree)
         // Move the boundary past this key, in the direction of the iteration.
-        boundary = (other) => (side === 'after' ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0)
+        boundary = boundaryBeside(key, side)
         // The boundary refers to `key`, so the caller gets a copy of an array, which it is free to change.
         yield [typeof key === 'object' ? [...key] : key, valueOf(row)]
       }
     }
   }
+}
+
+/** Of some rows on this side of a boundary, returns the one that is next to the boundary. */
+function nearestRow(rows: string, side: Side): string {
+  return side === 'after' ? rows.slice(0, rowEnd(rows, 0)) : rows.slice(rowStart(rows, rows.length - 1))
+}
+
+function withoutNearestRow(rows: string, nearest: string, side: Side): string {
+  return side === 'after' ? rows.slice(nearest.length) : rows.slice(0, rows.length - nearest.length)
+}
+
+/** The boundary directly before or directly after a key. */
+function boundaryBeside(key: TableKey, side: Side): IsBefore {
+  if (side === 'before') return (other) => compareKeys(other, key) < 0
+  return (other) => compareKeys(other, key) <= 0
 }
 
 function valueOf(row: string): unknown {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { choose, crc32, present, seeded } from '../../core/index.ts'
+import { choose, crc32, present, seeded, type RandomState } from '../../core/index.ts'
 import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
 import { Writes } from '../runs/writes.ts'
 import type { CommandContext } from '../command-context.ts'
@@ -59,20 +59,31 @@ const names = ['plain', 'with\t"tab"\n']
 const keys: TableKey[] = [0, -0, 1.5, '', 'a', 'a\t\n', '\ud800', '~', [], ['a'], ['a', 1], [1, '\t']]
 const values = [null, '', 'x'.repeat(2000), '\t\n\udc00', 7n, new Date(5), new Map([[1, Uint8Array.of(10)]]), { a: [] }]
 
-test('random commands have the same effect on all members', () => {
-  const dice = seeded(1)
+/** Returns a command that makes up to four random writes, and other ones each time that it runs. */
+function randomCommand(dice: RandomState): Work {
   const pick = <Item>(items: readonly Item[]): Item => items[choose(dice, items.length)] as Item
-  const work: Work = (tables) => {
+  return (tables) => {
     for (let steps = choose(dice, 5); steps > 0; steps--) {
       const rows = present(tables[pick(names)], 'the table is declared')
       if (choose(dice, 2) === 0) rows.delete(pick(keys))
       else rows.set(pick(keys), pick(values))
     }
   }
+}
 
+/** A run that the log has not committed yet. */
+interface RunInFlight {
+  readonly writes: string
+  /** The leader's contents directly after the command. Every member must have the same after it replays the writes. */
+  readonly seen: unknown
+}
+
+test('random commands have the same effect on all members', () => {
+  const dice = seeded(1)
+  const work = randomCommand(dice)
   const leader = open(...names)
   const follower = open(...names)
-  const inFlight: { writes: string; seen: unknown }[] = []
+  const inFlight: RunInFlight[] = []
 
   for (let round = 0; round < 100; round++) {
     const before = contentsOf(leader)

@@ -75,12 +75,20 @@ export class OwnDigests {
     const isScheduled = this.advanceSchedule()
     if (!isScheduled && !isAfterMigration && !servesRequest) return
 
-    // The new digest replaces the one in progress, so it inherits that one's urgency.
-    const isUrgent = this.isUrgent || (isRequested && this.isRequestUrgent)
+    this.begin(index, this.takeUrgency(index))
+  }
+
+  /**
+   * Returns whether a digest that begins after the entry at `index` is urgent. Whoever waits for an urgent digest must
+   * get one, so urgency passes from a request to its digest, and from a digest to the one that replaces it.
+   */
+  private takeUrgency(index: Index): boolean {
+    const replacesUrgentDigest = this.isUrgent
+    const servesUrgentRequest = index === this.requestedIndex && this.isRequestUrgent
+
     // A request for a later entry has yet to be served, and stays urgent until then.
-    const isRequestAhead = this.requestedIndex > index
-    if (!isRequestAhead) this.isRequestUrgent = false
-    this.begin(index, isUrgent)
+    if (this.requestedIndex <= index) this.isRequestUrgent = false
+    return replacesUrgentDigest || servesUrgentRequest
   }
 
   /**

@@ -15,6 +15,12 @@
  * - A _raise_ of the cluster level is written as an `upgrade`, the operation that switches the user's machine to
  *   another version. It names `reservedVersion`.
  *
+ * | Operation | Written as | An earlier release |
+ * |---|---|---|
+ * | The strict command `[1]` | A command with the text `" [1]"` | Parses the same JSON |
+ * | The note `compare` | A command of session 0 with the text `{"type":"compare"}` | Skips it: no such session |
+ * | A raise to level 1 | An upgrade to `reservedVersion` | Stops: its machine lacks that version |
+ *
  * @module
  */
 import { Malformed, present, type Reader, type Writer } from '../../core/index.ts'

@@ -7,6 +7,16 @@
  * later ones must not be applied either. For that purpose each state has a unique number, its _stamp_. A run's _basis_
  * is the stamp of the state that its command saw, and members apply the run only to that state.
  *
+ * For example, the applied state has the stamp 7, run A is in flight, and a new command arrives:
+ *
+ * | Step | Run | Stamp of the speculative state |
+ * |---|---|---|
+ * | A speculation begins | | 7 |
+ * | `follow` repeats A's writes | A has the basis 7 and the stamp 901 | 901 |
+ * | `runCall` runs the new command | B gets the basis 901 and the stamp 902 | 902 |
+ *
+ * The speculation then ends, and its writes are undone. If A is lost, no state ever has the stamp 901, so B is skipped.
+ *
  * @module
  */
 import { present } from '../../core/index.ts'

@@ -1,5 +1,6 @@
 import { Rejected } from '../../core/index.ts'
-import { declaredHandler, type Handler, type Handlers } from '../handlers.ts'
+import type { Handler } from '../handler-table.ts'
+import { declaredHandler, type Handlers } from '../handlers.ts'
 import { beginValidation, isThenable } from '../validation.ts'
 import { asThrowable } from './outcomes.ts'
 

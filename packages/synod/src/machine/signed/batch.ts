@@ -14,7 +14,8 @@
  */
 import { Malformed } from '../../core/index.ts'
 import { hasFields } from '../stored-json.ts'
-import { isCount, type ClientCall } from '../system/clients.ts'
+import { isCount } from '../system/client-record.ts'
+import type { ClientCall } from '../system/clients.ts'
 import { decodeValue } from '../values.ts'
 
 export const batchCallsMax = 128

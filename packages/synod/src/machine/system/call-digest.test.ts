@@ -19,8 +19,11 @@ import { systemLimits } from './limits.ts'
 
 const appender = { initial: () => '', apply: (text: string, add: string) => text + add }
 const call: ClientCall = { id: 'client', sequence: 1, lowest: 1, since: 0 }
-/** A fixed number in the member's session. Using it twice is a retry by that member. */
-const sessionSequence = 50
+
+/** Gives a command this number in the member's session. Using a number twice is a retry by that member. */
+function numberedInSession(sequence: number): Partial<CommandOperation> {
+  return { sequence }
+}
 
 class TestMachine {
   readonly machine: ReplicatedMachine
@@ -77,8 +80,8 @@ test('a call is unknown if another command has used its number, also when its me
   const machine = new TestMachine()
   machine.run('forged', call)
 
-  const first = machine.run('real', call, { sequence: sessionSequence })
-  const retry = machine.run('real', call, { sequence: sessionSequence })
+  const first = machine.run('real', call, numberedInSession(50))
+  const retry = machine.run('real', call, numberedInSession(50))
 
   expect(first).toBe('Unknown')
   expect(retry).toBe('Unknown')
@@ -103,6 +106,8 @@ test('a call is unknown, not rejected, if it was applied and a forged `lowest` h
 test('a call does not get the outcome of a copy that was made after its record was evicted', () => {
   const machine = new TestMachine()
   machine.run('real', call)
+
+  // The table holds one client, so this evicts the record.
   machine.run('forged', { ...call, id: 'other' })
   // With a later `since`, the forged copy looks like a new call, and is applied again.
   expect(machine.run('real', { ...call, since: 2 })).toBe('realforgedreal')
@@ -115,14 +120,15 @@ test('an outcome that came in a snapshot is unknown, from the client’s record 
   const sender = new TestMachine()
   const receiver = new TestMachine()
   sender.run('forged', call)
-  sender.run('real', call, { sequence: sessionSequence })
+  sender.run('real', call, numberedInSession(50))
+
   const sink = receiver.machine.install()
   sink.write(sender.snapshot())
   sink.finish()
 
-  // The first number is found in the session. The second is new to it, so the client's record answers.
-  const fromSession = receiver.run('real', call, { sequence: sessionSequence })
-  const fromClientRecord = receiver.run('real', call, { sequence: sessionSequence + 1 })
+  // The session has an outcome for number 50. Number 51 is new to it, so the client's record answers.
+  const fromSession = receiver.run('real', call, numberedInSession(50))
+  const fromClientRecord = receiver.run('real', call, numberedInSession(51))
 
   expect(fromSession).toBe('Unknown')
   expect(fromClientRecord).toBe('Unknown')

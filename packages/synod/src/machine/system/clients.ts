@@ -11,13 +11,19 @@
  * - A call's `since` says how many commands the client knew of before it first sent the call.
  *
  * If `since` is below `floor`, the call may have been in an earlier record of this client, and is refused as `expired`.
- * For example, a call with `since` 40 is applied as command 42, and the client's record is evicted. The horizon is now
- * at least 42. The retry gets a new record with that floor, and is refused.
+ * For example:
+ *
+ * | Event | Horizon | Result |
+ * |---|---|---|
+ * | A call with `since` 40 is applied as command 42 | 0 | The client gets a record with the floor 0 |
+ * | The record is evicted | 42 | The call's outcome is lost |
+ * | The call is retried | 42 | Refused: a new record would have the floor 42, and 40 is below that |
+ * | A new call has `since` 50 | 42 | Applied: it was first sent after all the evicted commands |
  *
  * @module
  */
-import { Malformed } from '../../core/index.ts'
 import type { Outcome } from '../outcome.ts'
+import { isCount, newRecord, parseCount, parseRecord, textOf, type ClientRecord } from './client-record.ts'
 import type { SystemLimits } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'
 import type { Paged } from './pages.ts'
@@ -34,26 +40,6 @@ export interface ClientCall {
 
 type ClientLimits = Pick<SystemLimits, 'clients' | 'clientsLength'>
 
-/** The record of one client. */
-interface ClientRecord {
-  readonly id: string
-  /** The horizon when this record was created. The record knows of all the client's commands after that number. */
-  readonly floor: number
-  /** The cluster's number for this client's latest command, or 0 before the first. */
-  latest: number
-  /** The client no longer waits for any call with a lower sequence number. */
-  lowest: number
-  /** The encoded outcomes, by the sequence numbers of their calls. */
-  readonly outcomes: Map<number, string>
-  /**
-   * Under PBFT, a hash of each call that this process has applied, by sequence number. It tells the real call from one
-   * that a faulty member has forged with the same number. It is not replicated.
-   */
-  digests?: Map<number, string>
-  /** Caches the record's stored form. It is cleared when the record changes. */
-  text: string | undefined
-}
-
 /** Each outcome counts toward the length limit with its text, plus this much. */
 const outcomeOverhead = 64
 /** The ID of the page that stores the horizon. No record has it, because the numbers of commands begin at 1. */
@@ -62,10 +48,6 @@ const expired: Outcome = { type: 'refused', code: 'expired' }
 
 export function isClientCall({ id, sequence, lowest, since }: ClientCall): boolean {
   return typeof id === 'string' && /^[\w-]{1,64}$/.test(id) && isCount(sequence) && isCount(lowest) && isCount(since)
-}
-
-export function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0
 }
 
 /**
@@ -228,14 +210,9 @@ export class Clients implements Paged {
       return
     }
 
-    // A record's page has its fields with tabs between them, as `textOf` writes it.
-    const [id = '', floor, lowest, ...outcomes] = text.split('\t')
-    const record = { id, floor: parseCount(floor), latest: 0, lowest: parseCount(lowest), outcomes: new Map(), text }
+    const { record, outcomes } = parseRecord(text)
     this.markUsed(record, parseCount(page))
-
-    // Sequence numbers and outcomes alternate.
-    for (let at = 0; at < outcomes.length; at += 2)
-      this.remember(record, parseCount(outcomes[at]), outcomes[at + 1] ?? '')
+    for (const [sequence, outcome] of outcomes) this.remember(record, sequence, outcome)
   }
 
   /** Returns all pages. The one for the horizon is omitted while the horizon is 0. */
@@ -277,21 +254,4 @@ export class Clients implements Paged {
  */
 function hasExpired({ sequence, since }: ClientCall, record: ClientRecord, appliedCount: number): boolean {
   return sequence < record.lowest || since < record.floor || since > appliedCount
-}
-
-function newRecord(id: string, floor: number): ClientRecord {
-  return { id, floor, latest: 0, lowest: 0, outcomes: new Map(), text: undefined }
-}
-
-function textOf(record: ClientRecord): string {
-  if (record.text === undefined) {
-    const sequencesAndOutcomes = [...record.outcomes].flat()
-    record.text = [record.id, record.floor, record.lowest, ...sequencesAndOutcomes].join('\t')
-  }
-  return record.text
-}
-
-function parseCount(text: string | undefined): number {
-  if (!isCount(Number(text))) throw new Malformed('it has an invalid number')
-  return Number(text)
 }

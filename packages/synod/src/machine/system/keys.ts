@@ -56,7 +56,16 @@ const expiredPerCommandIfShared = 32
  * Remembers the first outcome for each idempotency key. A rejection is remembered too. The caller was told that the
  * command will never be applied, so another attempt that is still in flight must not succeed.
  *
- * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row has two more fields:
+ * Each key is a row in one of two tables, which are ordered by the rows' `time`. For example, suppose that keys were
+ * kept for 100 ms, until the cluster set a shared retention of 20 ms at time 90:
+ *
+ * | First use | Table | The row's `time` | The key expires at |
+ * |---|---|---|---|
+ * | 0 | `byExpiry` | 100 | 100, its own expiry |
+ * | 80 | `byExpiry` | 180 | 110, one shared retention after the switch, because that is earlier |
+ * | 95 | `byUse` | 95 | 115, one shared retention after its use |
+ *
+ * A row has two more fields:
  *
  * - `value` is the _identity_ of the command, a hash by which a reuse of the key for another command is noticed.
  * - `unchecked` is the command's outcome. Members leave this field out when they compare their states, because new code

@@ -20,6 +20,16 @@ interface Place {
  * Rows are stored as lines in short numbered texts called _pages_. A line has the time, the name as JSON, `value` and
  * `unchecked` (a second value, which the checksum omits), separated by tabs. New rows go to the last page, so saving
  * the changed pages writes little more than those rows.
+ *
+ * With → for a tab, two pages may look like this. Rows stay where they were inserted, so no page is sorted by time.
+ *
+ * ```text
+ * page 0:  900→"report"→["send"]→       page 1:  700→"cleanup"→["purge"]→
+ *          500→"retry"→["ping"]→
+ * ```
+ *
+ * The heap has page 0 at time 500, and page 1 at 700. So `first` scans page 0 for the row with the time 500. The index
+ * maps the hash of `"cleanup"` to page 1, so `get('cleanup')` scans only that page.
  */
 export class TimedTable {
   readonly pages: Pages

@@ -27,18 +27,18 @@ const errorLengthMax = 1000
  * - `failed`: the timer's command has thrown. An operator may retry the timer, which moves it back to `pending`.
  *
  * A row's `value` is the encoded command. Its `unchecked` is a second text, which members leave out when they compare
- * their states. What that text holds depends on the table.
+ * their states. The meaning of a row's fields depends on its table:
+ *
+ * | Table | `time` | `unchecked` |
+ * |---|---|---|
+ * | `pending`, `waiting` | When the timer is due | The executors that have attempted it, such as `17 42` |
+ * | `failed` | When it failed | The error as a JSON string. Members may word it differently. |
+ *
+ * An _executor_ is a leader that runs commands with `execution: 'leader'`, and is identified by a number.
  */
 export class TimerTables {
-  /**
-   * The timers that will fire. With `execution: 'leader'`, a row's `unchecked` lists the _executors_ that have
-   * attempted to run the timer, with spaces between them. An executor is a leader that runs commands, and is given as a
-   * number.
-   */
   readonly pending: TimedTable
-  /** The suspended timers. */
   readonly waiting: TimedTable
-  /** A row's time is that of the failure. The error is in `unchecked`, because members may word it differently. */
   readonly failed: TimedTable
   /** How many pending timers each command has, by the command's name. */
   readonly pendingCommands: Map<string, number> = new Map()

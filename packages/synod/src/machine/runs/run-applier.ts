@@ -1,0 +1,115 @@
+/**
+ * With `execution: 'leader'`, only the leader executes a command. The log then gets a _run_: a record of what the
+ * command wrote, requested and returned. This file applies runs, on every member.
+ *
+ * A run's writes are valid only for the state on which its command ran. So each state has a unique number, its _stamp_.
+ * A run names the stamp that it needs (`basis`), and the one that it leaves (`stamp`).
+ *
+ * @module
+ */
+import { present } from '../../core/index.ts'
+import type { CommandHost, CommandRunner } from '../command-runner.ts'
+import type { Deduplicator } from '../deduplicator.ts'
+import { usualCommandRules } from '../log/levels.ts'
+import type { CallIdentity, CommandOperation, RunOperation, TimerSubject } from '../log/operations.ts'
+import type { Outcome } from '../outcome.ts'
+import type { Entry, StateParts } from '../state-parts.ts'
+import { StorageFailure } from '../storage.ts'
+import { parseOutcome } from '../system/outcome-text.ts'
+import { sumOfTimer } from '../system/timer-tables.ts'
+import type { TimerRunner } from '../timer-runner.ts'
+import { randomOf } from '../transaction.ts'
+import { decodeValue } from '../values.ts'
+import type { WriteRecorder } from './write-recorder.ts'
+
+const noRecorderMessage =
+  "the log has the writes of a command that ran with `execution: 'leader'`, but this machine cannot apply them: pass " +
+  'a result of `sqlite` or `collections`'
+
+/** The parts of `MachineState` that a run uses. */
+interface RunHost extends CommandHost {
+  /** The stamp of the current state. Setting `lastRun` changes it. */
+  readonly stamp: number
+  /** Replays writes in the storage. Undefined if the storage cannot do that. */
+  readonly recorder: WriteRecorder | undefined
+  /** Stores the outcome of each call, so that a retry does not take effect again. */
+  readonly deduplicator: Deduplicator
+}
+
+export class RunApplier {
+  private readonly state: RunHost
+  private readonly parts: StateParts
+  private readonly runner: CommandRunner
+  private readonly timerRunner: TimerRunner
+
+  constructor(state: RunHost, parts: StateParts, runner: CommandRunner, timerRunner: TimerRunner) {
+    this.state = state
+    this.parts = parts
+    this.runner = runner
+    this.timerRunner = timerRunner
+  }
+
+  /** Applies what a command did on the leader. The run is ignored unless the leader ran it on exactly this state. */
+  apply(entry: Entry, run: RunOperation): void {
+    if (run.basis !== this.state.stamp || run.version !== this.state.version) return
+
+    // The subject says whose command it was: a caller's or a timer's.
+    const { subject } = run
+    if (subject.type === 'call') this.applyCallRun(entry, run, subject)
+    else this.applyTimerRun(entry, run, subject)
+  }
+
+  /** Applies the run of a caller's command, unless an earlier attempt has given that call an outcome. */
+  private applyCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
+    if (!this.state.deduplicator.isNew(subject)) return
+
+    // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
+    const commandText = ''
+    const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
+    this.parts.observer?.concluded?.(subject, outcome)
+  }
+
+  /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */
+  private applyTimerRun(entry: Entry, run: RunOperation, subject: TimerSubject): void {
+    const timer = this.state.system.timers.pending.get(subject.name)
+    if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
+
+    const outcome = this.replayRun(entry, run)
+    if (outcome.type === 'thrown') this.timerRunner.fail(timer, run.time, outcome)
+  }
+
+  /** Replays a run's writes, and returns the outcome that the command had on the leader. */
+  private replayRun(entry: Entry, run: RunOperation): Outcome {
+    const { recorder } = this.state
+    if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
+    if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
+
+    // Replaying fails only if this member's state or library differs from the leader's. The members then vote on
+    // the run's outcome.
+    const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
+    const place = { index: entry.index, version: this.state.version }
+    this.state.inForce.command = usualCommandRules
+    const failure = this.runner.attemptChange(place, () => recorder.replay(run.writes, inputs))
+    if (failure !== undefined) return failure
+
+    // The replay is accepted. The command itself may still have thrown on the leader, which the run records.
+    const outcome = parseOutcome(run.outcome)
+    if (outcome.type === 'thrown') this.state.storage.rollback()
+    else this.runner.commit(run.time, run.effects.map(decodeValue), run.requested)
+
+    this.state.lastRun = run.stamp
+    return outcome
+  }
+
+  /**
+   * Handles a call whose command need not run: reports the stored outcome of a retried call, or the call's refusal.
+   */
+  repeatOutcome(entry: Entry, command: CommandOperation): void {
+    if (this.state.deduplicator.isNew(command)) return
+
+    // `once` needs a function that runs the command, but will not call it. If it did, `present` would fail.
+    const apply = (): Outcome => present<Outcome>(undefined, 'a call that is not new has an outcome')
+    const outcome = this.state.deduplicator.once(entry.index, command, command.text, apply)
+    this.parts.observer?.concluded?.(command, outcome)
+  }
+}

@@ -1,0 +1,83 @@
+import type { CommandHost, CommandRunner } from './command-runner.ts'
+import type { Outcome, Thrown } from './outcome.ts'
+import type { Entry, StateParts } from './state-parts.ts'
+import { clockMax } from './system/limits.ts'
+import { Requests } from './system/requests.ts'
+import type { TimedRow } from './system/row-text.ts'
+import type { TimerChange } from './system/timer-tables.ts'
+import { rejectionOf } from './thrown.ts'
+import { decodeValue } from './values.ts'
+
+/**
+ * Performs the log's operations on timers, for `MachineState`. A _timer_ is a command that is scheduled for later. In
+ * its row, `value` is the encoded command.
+ *
+ * The _guard_ has the last word on whether a command is applied or rejected, and may stop this member.
+ */
+export class TimerRunner {
+  private readonly state: CommandHost
+  private readonly parts: StateParts
+  private readonly runner: CommandRunner
+
+  constructor(state: CommandHost, parts: StateParts, runner: CommandRunner) {
+    this.state = state
+    this.parts = parts
+    this.runner = runner
+  }
+
+  /**
+   * Applies the command of the earliest timer, if that is due. `isAmongDialects` is set if the members' libraries, such
+   * as SQLite, were known to behave differently.
+   */
+  fire(entry: Entry, time: number, isAmongDialects: boolean): void {
+    const { timers } = this.state.system
+    const timer = timers.pending.first()
+    if (timer === undefined || timer.time > Math.max(this.state.clock, time)) return
+
+    // `Requests` collects changes to timers, which take effect when the command commits. The timer's removal comes
+    // first, so that the command can set a new timer with the same name.
+    const requests = new Requests(this.state.system, this.state.rules)
+    requests.cancel(timer.name)
+
+    const outcome = this.runner.applyCommand(
+      entry,
+      { text: timer.value, time, isStrict: true, isAmongDialects },
+      requests,
+    )
+    if (outcome.type === 'thrown') this.fail(timer, time, outcome)
+  }
+
+  /**
+   * Removes a timer whose command was rejected. If the cluster's rules allow it, the timer is kept in a list of failed
+   * ones.
+   */
+  fail(timer: TimedRow, time: number, outcome: Thrown): void {
+    const { observer, guard } = this.parts
+    const { timers } = this.state.system
+    if (guard?.hasStopped === true) return
+
+    if (this.state.rules.keptTimers) {
+      const failedAt = Math.min(Math.max(this.state.clock, time), clockMax)
+      // `fail` returns the older failed timers that it has dropped to make room.
+      for (const { name } of timers.fail(timer, failedAt, outcome)) observer?.timerDropped?.(name)
+    } else {
+      timers.pending.deleteFirst()
+    }
+
+    observer?.timerRejected?.(timer.name, decodeValue(timer.value), rejectionOf(outcome, this.runner.lastError))
+  }
+
+  /** Suspends, resumes, retries or drops timers. The result lists their names. */
+  change(entry: Entry, change: TimerChange): Outcome {
+    const { timers } = this.state.system
+    const affected = timers.affectedBy(change)
+    const outcome: Outcome = { type: 'answer', answer: affected.map(({ name }) => name) }
+    if (affected.length === 0) return outcome
+
+    // The change alters the state's checksum. Members compare checksums after the same number of commands, so the
+    // change must count as a command. It is made only if the guard has not replaced the outcome with a rejection.
+    const finalOutcome = this.runner.conclude(entry.index, outcome)
+    if (finalOutcome === outcome) timers.change(change, affected)
+    return finalOutcome
+  }
+}

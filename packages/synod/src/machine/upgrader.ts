@@ -1,0 +1,103 @@
+import type { Index } from '../core/index.ts'
+import type { CommandHost, CommandRunner } from './command-runner.ts'
+import type { Thrown } from './outcome.ts'
+import type { Entry, StateParts } from './state-parts.ts'
+import { StorageFailure } from './storage.ts'
+import { clockMax } from './system/limits.ts'
+
+/** The parts of `MachineState` that an upgrade uses. */
+interface UpgradeHost extends CommandHost {
+  lastMigrationIndex: Index | undefined
+  setVersion(version: number): void
+}
+
+/**
+ * Performs _upgrades_ for `MachineState`. An upgrade switches to a later version of the user's machine, and runs the
+ * user's _migration_ to convert the state.
+ *
+ * `code` describes the versions that this member has. The `guard` decides whether each numbered command is applied or
+ * rejected, and remembers its decisions across restarts.
+ */
+export class Upgrader {
+  private readonly state: UpgradeHost
+  private readonly parts: StateParts
+  private readonly runner: CommandRunner
+
+  constructor(state: UpgradeHost, parts: StateParts, runner: CommandRunner) {
+    this.state = state
+    this.parts = parts
+    this.runner = runner
+  }
+
+  /**
+   * Switches to a later version of the user's machine, whose state has the format `kind`.
+   *
+   * The migration takes a command number, and passes through the guard like a command. If it throws, the cluster stays
+   * at its version. The guard remembers that, so the migration fails in every replay too, even after its code has been
+   * fixed or removed.
+   */
+  upgrade(entry: Entry, version: number, time: number, kind: string): void {
+    const { code, guard, observer } = this.parts
+
+    // This code need not support the version of a migration that is known to fail, so the checks are skipped for it.
+    const isKnownToFail = this.state.commands > 0 && guard?.isRejected(this.state.commands + 1) === true
+    if (!isKnownToFail) code.checkKind('the log', version, kind)
+
+    if (this.state.commands === 0) {
+      this.startEmptyAt(version, time)
+      return
+    }
+
+    const hasMigration = code.kinds.get(version) === kind
+    if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
+
+    const transaction = this.runner.beginTransaction(entry, version, time)
+    const outcome = this.runner.runUserCode(entry, transaction, (context) => {
+      // After the check above, the migration can be missing only if it is known to fail.
+      if (!hasMigration) throw new Error(`the migration to version ${version} has failed`)
+
+      try {
+        return this.state.storage.migrate(version, context)
+      } catch (error) {
+        if (!(error instanceof StorageFailure)) observer?.migrated(version, { error })
+        throw error
+      }
+    })
+    if (outcome.type === 'thrown') return
+
+    this.state.setVersion(version)
+    this.state.lastMigrationIndex = entry.index
+    observer?.migrated(version)
+  }
+
+  /**
+   * Tests the migration to the newest version, on a copy of the state that belongs to no log. Returns its error, if
+   * any.
+   */
+  tryMigration(time: number): Thrown | undefined {
+    const version = Math.max(...this.parts.code.versions)
+    const entry = { index: 0, done: 0, inputs: undefined }
+    const transaction = this.runner.beginTransaction(entry, version, time)
+
+    const outcome = this.runner.runUserCode(entry, transaction, (context) =>
+      this.state.storage.migrate(version, context),
+    )
+    return outcome.type === 'thrown' ? outcome : undefined
+  }
+
+  /**
+   * Upgrades a cluster that has had no command. There is nothing to migrate, so no earlier version's code is needed.
+   */
+  private startEmptyAt(version: number, time: number): void {
+    const { code, observer } = this.parts
+    if (code.isOlderThan(version)) throw code.unsupported(version)
+
+    this.state.setVersion(version)
+    this.state.clock = Math.min(time, clockMax)
+    // This code may be newer than that version. It then waits for a further upgrade.
+    if (!this.state.isSupported) return
+
+    this.state.storage.reset(version)
+    observer?.changed()
+  }
+}
