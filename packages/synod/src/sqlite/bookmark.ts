@@ -25,15 +25,22 @@ export interface Bookmark {
   /** The checksum of the rows that the latest migration has written, or null if it is unknown. */
   readonly migrationSum: number | null
   /** The checksum of the data that `sum` does not cover. If it is unknown, it stays null until all members reset it. */
-  readonly extraSum: number | null
+  readonly runningSum: number | null
   /**
    * `sum` can differ between Node.js versions, but `sum + correction` does not. The correction is valid only while
-   * `extraSum` is known, and is reset together with that.
+   * `runningSum` is known, and is reset together with that.
    */
   readonly correction: number
 }
 
-export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migrationSum: 0, extraSum: 0, correction: 0 }
+export const emptyBookmark: Bookmark = {
+  index: 0,
+  sum: 0,
+  migrations: [],
+  migrationSum: 0,
+  runningSum: 0,
+  correction: 0,
+}
 
 // The table `synod_state` has four rows. Its primary key is named `format`, because the main row has the version of the
 // format as its key:
@@ -41,13 +48,13 @@ export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migra
 //   format   applied   sum            migrations
 //   1        index     sum            the hashes, separated by spaces   (the main row)
 //   101      NULL      migrationSum   NULL
-//   102      NULL      extraSum       NULL
+//   102      NULL      runningSum     NULL
 //   103      NULL      correction     NULL
 //
 // Earlier releases read and write only the main row, which comes first. They leave the other rows out of date.
 const formatVersion = 1
 const migrationSumKey = 101
-const extraSumKey = 102
+const runningSumKey = 102
 const correctionKey = 103
 
 /** Returns undefined if the database is empty. */
@@ -73,7 +80,7 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
 
   return {
     migrationSum: laterChecksum(migrationSumKey),
-    extraSum: laterChecksum(extraSumKey),
+    runningSum: laterChecksum(runningSumKey),
     correction: laterChecksum(correctionKey) ?? 0,
     index: Number(applied),
     sum: Number(sum),
@@ -103,7 +110,7 @@ function incompatible(problem: string): StorageFailure {
 
 /** The first call also creates Synod's second table, `synod_records`, which records.ts uses. */
 export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
-  const { index, sum, migrations, migrationSum, extraSum, correction } = bookmark
+  const { index, sum, migrations, migrationSum, runningSum, correction } = bookmark
   db.exec(
     `CREATE TABLE IF NOT EXISTS synod_state (format INTEGER PRIMARY KEY, applied INTEGER, sum INTEGER, migrations TEXT);
      CREATE TABLE IF NOT EXISTS synod_records (key TEXT PRIMARY KEY, value TEXT)`,
@@ -113,6 +120,6 @@ export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
   // The trailing space is the mark that `lastWriterOf` looks for.
   put.run(formatVersion, index, sum, `${migrations.join(' ')} `)
   put.run(migrationSumKey, null, migrationSum, null)
-  put.run(extraSumKey, null, extraSum, null)
+  put.run(runningSumKey, null, runningSum, null)
   put.run(correctionKey, null, correction, null)
 }

@@ -22,7 +22,13 @@ export interface RowSums {
  * 2. On some Node.js versions, it ignores the values before an empty blob.
  *
  * So there is a second hash, which has neither flaw. It is called the _whole hash_, because it covers the whole row. It
- * is computed only for the rows that the flaws affect, and feeds two more sums: `wholeSum` and `correction`.
+ * is computed only for the rows that the flaws affect, and feeds two more sums. Inserting a row with the
+ * flawed hash F and the whole hash W adds:
+ *
+ *     the row has           to sum   to wholeSum   to correction
+ *     ordinary values       F
+ *     a text with a NUL     F        W
+ *     an empty blob         F        W             W - F
  */
 export class ChangeChecksum {
   /** The sum of the flawed hashes of the rows. */

@@ -8,7 +8,12 @@
  *
  * Which pages a commit writes is known only afterwards. Each commit is therefore followed by a second one, which stores
  * the new sum. Two fields of SQLite's header are used: `user_version` holds the sum, and `application_id` says whether
- * that second commit has happened.
+ * that second commit has happened. Suppose that the sum is 100, and a commit changes one page's hash from 30 to 45:
+ *
+ *                       user_version   application_id   after a crash here, the next start
+ *     before            100            sumIsCurrent     uses the sum as it is
+ *     first commit      100            sumIsPrevious    computes 100 - 30 + 45, and makes the second commit
+ *     second commit     115            sumIsCurrent     uses the sum as it is
  *
  * SQLite first appends a commit's pages to its write-ahead log (WAL), as _frames_. A _checkpoint_ later copies them
  * into the database file.
@@ -29,6 +34,14 @@ import { Pages } from './pages.ts'
 
 /** Where the number of pages is in the header of a database file. */
 const pageCountOffset = 28
+
+/**
+ * Whether the header has a sum that can be used. A release of Synod that keeps no checksums leaves an outdated one. If
+ * it is unknown which release wrote last, the sum counts only if the header marks it as current.
+ */
+function hasStoredSum(lastRelease: ReturnType<typeof lastWriterOf>, applicationId: number): boolean {
+  return lastRelease === 'keeps-checksum' || (lastRelease === 'unknown' && applicationId === sumIsCurrent)
+}
 
 /** A database file with a checksum. Its owner must commit through `commit`, and calls `verify` to scan for damage. */
 export class CheckedFile {
@@ -70,11 +83,7 @@ export class CheckedFile {
       this.pages = new Pages(this.files)
       this.scan = new PageSum(this.files.pageBytes)
 
-      // A release of Synod that keeps no checksums leaves an outdated sum in the header, which must be ignored. If it
-      // is unknown which release wrote last, the sum counts only if the header marks it as current.
-      const hasStoredSum =
-        lastRelease === 'keeps-checksum' || (lastRelease === 'unknown' && applicationId === sumIsCurrent)
-      if (hasStoredSum) this.loadStoredSum(applicationId)
+      if (hasStoredSum(lastRelease, applicationId)) this.loadStoredSum(applicationId)
     } catch (error) {
       for (const each of opened) each.close()
       throw error
@@ -124,6 +133,12 @@ export class CheckedFile {
    * `pages` must still show the database as it was before the last commit.
    */
   private storeSum(before: number): void {
+    this.sum = (before + this.followLastCommit()) | 0
+    this.db.exec(`BEGIN; ${headerUpdateSql(sumIsCurrent, this.sum)}; COMMIT`)
+  }
+
+  /** Returns how much the last commit has changed the sum, and makes the scan in progress follow that commit. */
+  private followLastCommit(): number {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
 
@@ -138,7 +153,7 @@ export class CheckedFile {
     const changed = new Set(frames.keys())
     for (let removed = count; removed < countBefore; removed++) changed.add(removed)
 
-    let sum = before
+    let totalChange = 0
     for (const page of changed) {
       const frame = frames.get(page)
       // A page counts only if it is within the file: its new content within the new size, and its old content within
@@ -149,13 +164,12 @@ export class CheckedFile {
 
       // If the scan in progress has passed this page already, its sum must follow the change too.
       scan.adjust(page, change)
-      sum = (sum + change) | 0
+      totalChange = (totalChange + change) | 0
     }
 
     // If the file has shrunk, the scan may be beyond its new end.
     scan.pages = Math.min(scan.pages, count)
-    this.sum = sum
-    this.db.exec(`BEGIN; ${headerUpdateSql(sumIsCurrent, sum)}; COMMIT`)
+    return totalChange
   }
 
   /**

@@ -96,7 +96,14 @@ export class Checkpointer {
 
   /**
    * Starts a checkpoint if one is due. Called after each commit, unless a snapshot is being read. Throws if an earlier
-   * checkpoint has failed.
+   * checkpoint has failed. For example, with an idle worker:
+   *
+   *     frames   backlog   last backlog   action
+   *     3000     400       any            none
+   *     3000     1500      any            an ordinary checkpoint
+   *     9000     1500      2000           an ordinary checkpoint, because the worker is catching up
+   *     9000     400       any            a final checkpoint, which will be short
+   *     9000     2500      2000           a final checkpoint, because the worker is falling behind
    */
   advance(): void {
     if (this.failure !== undefined) throw this.failure

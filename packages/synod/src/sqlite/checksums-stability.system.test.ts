@@ -9,8 +9,12 @@ import { isSame } from '../machine/index.ts'
 
 // Goal: members with the same rows have the same checksums, whatever their commits, restarts and software versions.
 //
-// Members compare a _digest_ of their databases, with `isSame`. Besides the main checksum, `sum`, it has two `extra`
-// ones for what `sum` omits: one for migrations, and a _running_ one that each command updates.
+// Members compare a _digest_ of their databases, with `isSame`. It has these checksums:
+//
+// - `sum` is the main one. It can differ between versions of Node.js, and then a corrected form of it decides.
+// - The _migration sum_ covers the rows that the last migration wrote.
+// - The _running sum_ covers what `sum` omits, such as virtual tables. It is not compared while it is unknown.
+//   `keeperOf(store)` gives access to it.
 //
 // `open()` gives a store with the tables `t`, whose column `v` is unique, and `loose`. `followedBy(sql)` is version 2
 // of its machine, with that migration. `openMigrated(sql)` inserts the row 1 into `t`, and then runs the migration.
@@ -90,7 +94,7 @@ test('an empty blob neither causes nor hides a difference on Node.js 24', () => 
     return digestOf(store)
   }
 
-  // The main checksums differ between the versions of Node.js, but the digests as a whole still match.
+  // The main checksums differ between the versions of Node.js, but the corrected ones match if the rows do.
   expect(digestWith(1, node24Crc32).sum).not.toBe(digestWith(1, crc32).sum)
   expect(isSame(digestWith(1, node24Crc32), digestWith(1, crc32))).toBe(true)
   expect(isSame(digestWith(1, node24Crc32), digestWith(2, node24Crc32))).toBe(false)
@@ -124,7 +128,8 @@ test('after an earlier release has written the database, the running checksum is
 })
 
 test('a change that is too large for a session makes the checksum unknown, and stops nothing', () => {
-  // An SQLite session records the changes from which the running checksum is computed.
+  // An SQLite session records the changes from which the running checksum is computed. Make the newest session fail, as
+  // it does when its changes exceed 2 GiB.
   const sessions = vi.spyOn(DatabaseSync.prototype, 'createSession')
   onTestFinished(() => sessions.mockRestore())
   const store = openMigrated(virtualTables, { directory: folder() })

@@ -53,28 +53,30 @@ const program = `
 export function compactedSnapshot(original: SnapshotSource, scratch: string): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
     const path = join(scratch, 'copy.sqlite')
-    const file = new ScratchFile(path)
-    // Step 1. `compact` does the other steps.
-    try {
-      let length = 0
-      for (let batch = nextBatch(original); batch !== undefined; batch = nextBatch(original)) {
-        yield* file.write(batch, length)
-        length += batch.length
-        yield nothingYet
-      }
-
-      // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may
-      // lack.
-      yield* file.write(rollbackJournalMode, journalModeOffset)
-      yield* file.close()
-    } finally {
-      file.discard()
-    }
-
+    yield* writeCopy(original, path)
     original.close()
     yield* compact(path)
   }
   return sourceOf(chunks(), original)
+}
+
+/** Step 1: writes the pages of `original` to a scratch file. `compact` does the other steps. */
+function* writeCopy(original: SnapshotSource, path: string): Generator<Uint8Array, undefined> {
+  const file = new ScratchFile(path)
+  try {
+    let length = 0
+    for (let batch = nextBatch(original); batch !== undefined; batch = nextBatch(original)) {
+      yield* file.write(batch, length)
+      length += batch.length
+      yield nothingYet
+    }
+
+    // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
+    yield* file.write(rollbackJournalMode, journalModeOffset)
+    yield* file.close()
+  } finally {
+    file.discard()
+  }
 }
 
 /** Joins the next few chunks. Returns undefined at the end of the source. */

@@ -1,9 +1,10 @@
 import { DatabaseSync } from 'node:sqlite'
 import { expect, test } from 'vitest'
 import { context, folder, followedBy, open, perform, run, save } from '../../test/fixtures/sqlite-store.ts'
-import { sumOf, tentatively, values } from '../../test/fixtures/sqlite-store.ts'
+import { sumOf, tentatively, values, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { StorageFailure } from '../machine/index.ts'
 import { Connection } from './connection.ts'
+import type { Database } from './database.ts'
 
 // Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
 //
@@ -62,28 +63,34 @@ test('a migration that exhausts a sequence fails alone', () => {
   expect(values(store)).toEqual([1])
 })
 
+/** Inserts rows from one reused buffer, and keeps the row that a statement has inserted before it failed. */
+function reuseBufferAndKeepPartialInsert(db: Database): void {
+  const named = { v: new Uint8Array(1) }
+  for (const byte of [1, 2]) {
+    named.v.fill(byte)
+    db.prepare('INSERT INTO t (v) VALUES (:v)').run(named)
+  }
+  expect(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (2), (1)').run()).toThrow('UNIQUE')
+}
+
+/** Inserts a random blob, from a generator that never returns a number twice. */
+function insertRandomBlob(store: Store): void {
+  let draws = 0
+  const drawing = { ...context, random: () => ++draws / 10 }
+  tentatively(store, () => store.apply((db) => db.prepare('INSERT INTO t (v) VALUES (randomblob(2))').run(), drawing))
+}
+
 test('a read that ruins the transaction fails alone, and the unsaved commands are restored exactly', () => {
   const store = open(folder(), followedBy(brokenIndex))
   store.reset(2)
   run(store, 'INSERT INTO t (v) VALUES (1)')
   save(store, 1)
 
-  // When a transaction is lost, the store repeats its unsaved commands. The next three are hard to repeat exactly. The
-  // first reuses a buffer, and keeps the rows that a statement has inserted before it failed.
-  perform(store, (db) => {
-    const named = { v: new Uint8Array(1) }
-    for (const byte of [1, 2]) {
-      named.v.fill(byte)
-      db.prepare('INSERT INTO t (v) VALUES (:v)').run(named)
-    }
-    expect(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (2), (1)').run()).toThrow('UNIQUE')
-  })
-
-  // The second is rejected, and the third draws random numbers.
+  // When a transaction is lost, the store repeats its unsaved commands. These three are hard to repeat exactly. The
+  // second is rejected, and must leave nothing behind.
+  perform(store, reuseBufferAndKeepPartialInsert)
   expect(() => run(store, 'INSERT OR FAIL INTO t (v) VALUES (3), (1)')).toThrow('UNIQUE')
-  let draws = 0
-  const drawing = { ...context, random: () => ++draws / 10 }
-  tentatively(store, () => store.apply((db) => db.prepare('INSERT INTO t (v) VALUES (randomblob(2))').run(), drawing))
+  insertRandomBlob(store)
   const valuesBefore = values(store)
   const sumBefore = sumOf(store)
 
@@ -96,6 +103,8 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
 
 test('a full disk fails a read alone, but is a failure of the storage in a command', () => {
   using db = new DatabaseSync(':memory:')
+  // SQLite reports an exhausted sequence as a full disk too. This sequence is not exhausted, and space is short, so the
+  // report must be believed.
   db.exec(sequenceTable)
   const connection = new Connection(db, { mayLackSpace: () => true })
   const sqliteFull = 13

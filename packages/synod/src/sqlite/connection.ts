@@ -1,5 +1,5 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
-import { assert, present } from '../core/index.ts'
+import { present } from '../core/index.ts'
 import { standaloneRules, type RulesInForce } from '../machine/index.ts'
 import type { StorageFailure } from '../machine/index.ts'
 import { ChangeChecksum, type RowSums } from './change-checksum.ts'
@@ -9,19 +9,18 @@ import { replaceDateFunctions, replaceRandomFunctions, type Inputs } from './fun
 import { MigrationChecksum } from './migration-checksum.ts'
 import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
 import type { Boundary } from './recording.ts'
-import { redoBytesMax, RedoLog, type RedoMark } from './redo-log.ts'
+import { RedoLog, type RedoMark } from './redo-log.ts'
+import { RepeatableStep } from './repeatable-step.ts'
 import { holdsSettings, reloadSettings } from './settings.ts'
 import { refusalOfAccess, refusalOfClauses, refusalOfKind } from './sql-rules.ts'
 import { firstWordOf, withoutByteOrderMark } from './sql-tokens.ts'
-import type { Role, SpecialTables } from './sql-rules.ts'
+import type { Access, Role, SpecialTables } from './sql-rules.ts'
 import { cascadingTablesQuery, floatColumnsQuery, shadowTablesQuery, tablesOf } from './tables.ts'
 import { VirtualChecksum } from './virtual-checksum.ts'
 import { VirtualRowids } from './virtual-rowids.ts'
 
 /** The number of prepared statements that are kept for each role. */
 const cachedMax = 500
-/** The memory that the redo log needs for one random number. */
-const bytesPerDraw = 8
 
 /**
  * Runs the user's SQL on one SQLite connection, in such a way that all members end up with the same data.
@@ -36,8 +35,18 @@ const bytesPerDraw = 8
  *   the virtual tables, and one for the rows that a migration writes.
  * - SQL's date and random functions take their values from the running command's `Inputs`.
  *
- * If a change fails through the fault of the user's SQL, only that change is rejected (see `runAs`). On any other
- * error, the storage has _failed_, and the connection refuses all further work (see `orFailStorage`).
+ * A typical transaction looks like this:
+ *
+ *     call                  SQL                           redo log
+ *     begin, write, keep    BEGIN, SAVEPOINT … RELEASE    gains these three steps
+ *     begin, write, undo    SAVEPOINT … ROLLBACK TO       gains two steps, and loses them again
+ *     query                 SELECT …                      is repeated if an error has lost the transaction
+ *     commit                COMMIT                        is cleared
+ *
+ * What an error means depends on the method that wraps the work:
+ *
+ * - `runAs` wraps the user's SQL. If that SQL is at fault, only its statement fails, and the connection goes on.
+ * - `orFailStorage` wraps Synod's own work. On any error, the storage has _failed_, and refuses all further work.
  *
  * Members may run different releases of Synod. `rules.cluster` says which new behaviors they have all agreed to switch
  * on. While a behavior is off, this class must act exactly as earlier releases do.
@@ -120,8 +129,7 @@ export class Connection {
 
   /** SQLite calls the authorizer for each part of a statement while it prepares that. */
   private installAuthorizer(): void {
-    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
-    const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
+    const { SQLITE_OK, SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
     const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
 
     this.db.setAuthorizer((action, ...names) => {
@@ -134,30 +142,36 @@ export class Connection {
       if (action === SQLITE_INSERT || action === SQLITE_UPDATE) this.rowids.noteWrite(first)
       if (writes.has(action) && holdsSettings(first, this.tables)) this.hasChangedSettings = true
 
-      const access = { action, first, second, database, inside }
-      // While a migration drops a table, it must not see the rows that refer to that table.
-      if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
-
-      const refusal = refusalOfAccess(access, this.role, this.tables)
-
-      // A plain ANALYZE visits all tables, including Synod's own, which the user's SQL must not touch. What happens
-      // then depends on the migration:
-      // - A new cluster's initial migrations cannot be rejected, so Synod's tables are skipped.
-      // - A later migration is refused, because earlier releases refuse it too, and all members must agree.
-      const isInitialAnalyze = action === SQLITE_ANALYZE && this.inputs.isInitial === true
-      if (refusal !== undefined && isInitialAnalyze) return SQLITE_IGNORE
-
-      this.refusal ??= refusal
-      return refusal === undefined ? SQLITE_OK : SQLITE_DENY
+      return this.authorize({ action, first, second, database, inside }, this.role)
     })
   }
 
+  /** Returns the authorizer's verdict. SQLITE_IGNORE skips this part of the statement, or reads its column as NULL. */
+  private authorize(access: Access, role: Role): number {
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
+
+    // While a migration drops a table, it must not see the rows that refer to that table.
+    if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
+
+    const refusal = refusalOfAccess(access, role, this.tables)
+    if (refusal === undefined) return SQLITE_OK
+
+    // A plain ANALYZE visits all tables, including Synod's own, which the user's SQL must not touch. What happens then
+    // depends on the migration:
+    // - A new cluster's initial migrations cannot be rejected, so Synod's tables are skipped.
+    // - A later migration is refused, because earlier releases refuse it too, and all members must agree.
+    if (access.action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
+
+    this.refusal ??= refusal
+    return SQLITE_DENY
+  }
+
   /**
-   * Returns a second checksum, for the data that the main one, `checksum.sum`, misses. That is the virtual tables, and
-   * the rows that the main hash handles badly, which `checksum.wholeSum` covers. Returns null if the checksum of the
-   * virtual tables is unknown, because some of their changes were missed.
+   * Returns this connection's part of the _running sum_, which covers the data that the main checksum, `checksum.sum`,
+   * misses. That is the virtual tables, and the rows that the main hash handles badly, which `checksum.wholeSum`
+   * covers. Returns null if the checksum of the virtual tables is unknown, because some of their changes were missed.
    */
-  extraSum(): number | null {
+  runningSumPart(): number | null {
     const virtualSum = this.orFailStorage(() => this.virtualChecksum.read())
     return virtualSum === null ? null : (this.checksum.wholeSum + virtualSum) >>> 0
   }
@@ -171,6 +185,8 @@ export class Connection {
       this.orFailStorage(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
     this.hoistsDates = isAllowed
   }
+
+  // Synod's own SQL
 
   /** Calls `work`. If that throws, the storage counts as failed. */
   private orFailStorage<Result>(work: () => Result): Result {
@@ -200,6 +216,8 @@ export class Connection {
     // This uses `get`, because `run` would throw if the last inserted rowid is beyond 2^53.
     this.runInternal(sql, (statement) => statement.get())
   }
+
+  // Changes and transactions
 
   private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
@@ -337,6 +355,8 @@ export class Connection {
     if (this.failure !== undefined) throw this.failure
   }
 
+  // The statements of reads and commands
+
   /** Runs a read, or only prepares a statement. */
   query<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
     // A migration leaves hoisting off. Switch it on again, if the cluster has agreed to use it.
@@ -376,45 +396,15 @@ export class Connection {
    * Runs `work`, and adds it to the redo log. It is added even if it throws, because a failed statement may keep some
    * of its changes, as with OR FAIL.
    */
-  private runWithRedo<Result>(
-    { now, random, isInitial = false }: Inputs,
-    bytes: number,
-    work: (inputs: Inputs) => Result,
-  ): Result {
-    // The random numbers are kept for a repetition, unless they alone would overflow the redo log.
-    const draws: number[] = []
-    const draw = (): number => {
-      const drawn = random()
-      if (draws.length * bytesPerDraw <= redoBytesMax) draws.push(drawn)
-      return drawn
-    }
-
-    // A repetition must end as the first attempt did: with the same error, or with none.
-    let firstError: string | undefined
-    const repeat = (): void => {
-      let nextDraw = 0
-      try {
-        work({
-          now,
-          isInitial,
-          random: () => present(draws[nextDraw++], 'a repeated statement draws the same random numbers'),
-        })
-      } catch (error) {
-        if (String(error) === firstError) return
-        throw error
-      }
-      // The repetition has succeeded, so the first attempt must have succeeded too.
-      assert(firstError === undefined, 'a repeated statement fails again')
-    }
-
+  private runWithRedo<Result>(inputs: Inputs, parameterBytes: number, work: (inputs: Inputs) => Result): Result {
+    const step = new RepeatableStep(inputs, work)
     try {
-      const result = work({ now, isInitial, random: draw })
-      this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
+      const result = step.run(inputs.random)
+      this.redo.add(step.repeat, parameterBytes + step.bytes)
       return result
     } catch (error) {
-      firstError = String(error)
       if (this.isTransactionLost) this.restoreTransaction(error)
-      else this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
+      else this.redo.add(step.repeat, parameterBytes + step.bytes)
       throw error
     }
   }
@@ -453,6 +443,8 @@ export class Connection {
       return use(this.cacheStatement(role, sql, statement))
     })
   }
+
+  // Migrations
 
   /** Runs all statements of a migration, between `begin` and `keep` or `undo`. Returns a checksum of its rows. */
   migrate(sql: string, inputs: Inputs): number {
@@ -521,6 +513,8 @@ export class Connection {
   private runMigrationChore(inputs: Inputs, work: () => void): void {
     this.runAs(undefined, inputs, work)
   }
+
+  // Preparing and running a statement in any role
 
   /** Refreshes what this class knows about the tables. Called whenever the schema may have changed. */
   private readSchema(): void {

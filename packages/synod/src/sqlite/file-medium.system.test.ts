@@ -20,9 +20,14 @@ const fill = (store: Store, size: number): unknown =>
 test('the file shrinks after a deletion, and its checksum stays right as it shrinks and grows', async () => {
   const directory = folder()
   const store = open(directory)
+  // Checkpoints run in the background, so the file's size (in MiB) is polled until it has followed each change.
   const sizeAfterMaintenance = (): number => {
     store.files?.verify?.()
     return statSync(join(directory, 'state.sqlite')).size / mebibyte
+  }
+  const sizeAfterSave = (index: number): number => {
+    save(store, index)
+    return sizeAfterMaintenance()
   }
 
   for (const round of [1, 2]) {
@@ -30,11 +35,7 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
     fill(store, 10)
     const lastRowid = 10 * round
     run(store, `INSERT INTO loose (rowid, v) VALUES (${lastRowid}, printf('%.9000c', 'y'))`)
-    const sizeAfterSave = (): number => {
-      save(store, round)
-      return sizeAfterMaintenance()
-    }
-    await expect.poll(sizeAfterSave, patiently).toBeGreaterThan(10)
+    await expect.poll(() => sizeAfterSave(round), patiently).toBeGreaterThan(10)
 
     run(store, 'DELETE FROM t')
     save(store, round)

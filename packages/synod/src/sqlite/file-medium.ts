@@ -10,14 +10,16 @@
 import { closeSync, existsSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { Malformed, type Logger, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
+import type { Logger, SnapshotSink, SnapshotSource } from '../core/index.ts'
 import { syncDirectory } from '../runtime/index.ts'
+import { BackgroundScan } from './background-scan.ts'
 import { CheckedFile } from './checked-file.ts'
 import { Checkpointer, durability } from './checkpointer.ts'
 import { hasExcessPages, releaseExcessPages } from './free-pages.ts'
 import { IncomingFile } from './incoming-file.ts'
+import { installationSink } from './installation.ts'
 import type { Edit, Medium } from './medium.ts'
-import { damaged, failureOf, orFail } from './node-sqlite.ts'
+import { damaged } from './node-sqlite.ts'
 import { release } from './open-files.ts'
 import type { PageSource } from './page-source.ts'
 import { keepTemporaryFilesIn } from './temporary-directory.ts'
@@ -32,18 +34,6 @@ const walBytesMax = 64 * 2 ** 20
  * still has their commands. A negative `cache_size` is in KiB, so the cache has 32 MiB.
  */
 const settings = `${durability}; PRAGMA journal_size_limit = ${walBytesMax}; PRAGMA cache_size = -${32 * 1024}`
-
-// A _scan_ reads the database file and checks it against its checksum. Scans run in the background, one after another.
-
-/** The first scan reads this many bytes before the database serves anything, and the rest in the background. */
-const scannedAtStart = 256 * 2 ** 20
-/** How many bytes one step of a background scan reads. */
-const scannedPerStep = 2 ** 20
-/**
- * The pause between two scans, counted in calls of the periodic method `verify`. There are 20 calls a second, so the
- * pause is five seconds, plus nine times as long as the last scan took.
- */
-const scanPause = { base: 100, perStep: 9 }
 
 /** The disk counts as possibly full unless it has room for twice the database, plus this many bytes. */
 const spareBytes = 256 * 2 ** 20
@@ -65,10 +55,7 @@ export class FileMedium implements Medium {
   private incoming: IncomingFile | undefined
   /** Whether the constructor created the file, and nothing is saved in it yet. Such a file is deleted on closing. */
   private isUnused: boolean
-  /** How many steps the current background scan has taken. */
-  private scanSteps = 0
-  /** How many more calls of `verify` pass before the next scan begins. */
-  private pauseLeft = 0
+  private readonly scan = new BackgroundScan()
   private readonly log: Logger | undefined
   /** The size of the WAL at which `reportObstruction` next warns. */
   private warnAtBytes = walBytesMax
@@ -87,10 +74,7 @@ export class FileMedium implements Medium {
 
     this.opened = open(this.path)
     try {
-      const { file } = this.opened
-      // A file without a checksum is read completely, which computes one.
-      const isScanComplete = file.verify(file.hasChecksum ? scannedAtStart : Infinity)
-      if (isScanComplete) this.pauseLeft = scanPause.base
+      this.scan.start(this.opened.file)
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
     } catch (error) {
       this.closeDatabase()
@@ -175,14 +159,7 @@ export class FileMedium implements Medium {
       this.shrink()
     }
 
-    if (this.pauseLeft-- > 0) return
-
-    this.scanSteps++
-    const isScanComplete = this.opened.file.verify(scannedPerStep)
-    if (!isScanComplete) return
-
-    this.pauseLeft = scanPause.base + scanPause.perStep * this.scanSteps
-    this.scanSteps = 0
+    this.scan.tick(this.opened.file)
   }
 
   verifyAll(): void {
@@ -222,54 +199,18 @@ export class FileMedium implements Medium {
     return source
   }
 
-  /**
-   * Receives a snapshot in a second file, verifies it, edits it with `adjust`, and then replaces the database with it.
-   * The caller uses the sink in this order: `write` for each chunk, `prepare` until it returns false, and `finish`.
-   */
+  /** Receives a snapshot in a second file, which replaces the database once it is verified and edited with `adjust`. */
   install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
     // If a crash leaves this file behind, it is cleaned up: at startup, a member deletes all files that end in -aside.
     const incoming = new IncomingFile(`${this.path}-aside`)
     this.incoming = incoming
 
-    // The state becomes a `Malformed` error if the received copy turns out to be damaged. `finish` throws that.
-    let state: 'verifying' | 'adjusted' | Malformed = 'verifying'
-
-    /** Does one step of verifying or adjusting the copy. Returns true if more steps are needed. */
-    const verifyMore = (): boolean => {
-      if (state !== 'verifying') return false
-
-      try {
-        const isDone = incoming.verifyAndEdit(adjust)
-        if (!isDone) return true
-
-        state = 'adjusted'
-        // Start a checkpoint in the background. Otherwise closing the old database would copy its WAL on this thread.
-        this.opened.checkpointer.request()
-      } catch (error) {
-        incoming.close()
-        const failure = failureOf(error)
-        if (failure.code !== 'corrupt') throw failure
-        // Only the copy is damaged. That must not stop this member, as a failure of its own storage would.
-        state = new Malformed(`the copy of ${failure.message}`)
-      }
-      return false
-    }
-
-    return {
-      write: (bytes) => orFail(() => incoming.write(bytes)),
-      // There is work left until the copy is verified and adjusted, the copy is synced, and the old database's
-      // checkpoint has ended.
-      prepare: () => verifyMore() || incoming.sync() || this.opened.checkpointer.isBusy,
-      finish: () => {
-        while (verifyMore()) continue
-        if (state instanceof Malformed) throw state
-        orFail(() => {
-          incoming.finish()
-          this.replaceWith(incoming.path)
-        })
-      },
-    }
+    return installationSink(incoming, adjust, {
+      startCheckpoint: () => this.opened.checkpointer.request(),
+      isCheckpointing: () => this.opened.checkpointer.isBusy,
+      replaceWith: (path) => this.replaceWith(path),
+    })
   }
 
   /**

@@ -25,6 +25,14 @@ const foreignKeyPragma =
  * at it. It lasts until the end of the migration, even after `PRAGMA foreign_keys = ON`, because drizzle-kit writes
  * that pragma after the first of several rebuilds.
  *
+ * The three flags of this class last for different spans. In a typical rebuild:
+ *
+ *     statement                     isSuspended   isPragmaOff   isDropping
+ *     PRAGMA foreign_keys = OFF     true          true          false
+ *     INSERT INTO copy SELECT …     true          true          false
+ *     DROP TABLE original           true          true          true
+ *     PRAGMA foreign_keys = ON      true          false         false
+ *
  * The caller takes these steps for each statement, and calls `resume` at the end of the migration:
  *
  * 1. It offers the statement to `runPragma`. If that handles the statement, there is nothing more to do.

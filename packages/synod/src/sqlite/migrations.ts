@@ -22,10 +22,24 @@ export function fingerprintOf(migration: string): number {
  * Whether a stored fingerprint belongs to this migration. Line ends inside a quoted text affect the fingerprint, and
  * the database may have been created from a checkout of the code with other line ends. So both LF and CRLF are tried.
  */
-export function hasFingerprint(migration: string, fingerprint: number): boolean {
+function hasFingerprint(migration: string, fingerprint: number): boolean {
   const withLf = migration.replaceAll('\r\n', '\n')
   const withCrlf = withLf.replaceAll('\n', '\r\n')
   return [migration, withLf, withCrlf].some((text) => fingerprintOf(text) === fingerprint)
+}
+
+/** Throws if a migration that a database has run was edited since. `stored` has the database's fingerprints. */
+export function checkNotEdited(migrations: readonly string[], stored: readonly number[]): void {
+  const edited = stored.findIndex((fingerprint, at) => {
+    const sql = migrations[at]
+    return sql !== undefined && !hasFingerprint(sql, fingerprint)
+  })
+
+  if (edited >= 0)
+    throw new StorageFailure(
+      `migration ${edited + 1} differs from the one that the database has run: restore it, and append a new migration`,
+      { code: 'incompatible' },
+    )
 }
 
 /** Runs the migrations, except the first `doneCount`. Returns a checksum of the rows that they have written. */

@@ -18,6 +18,10 @@ interface FrameHeader {
  * contents are in the last of those frames that has the page, or else in the database file. When all frames are copied,
  * the WAL may _start over_ from frame 0.
  *
+ * Suppose that the frames 0 to 3 hold the pages 7, 2, 7 and 5, and that a checkpoint has copied the frames 0 and 1. In
+ * the state with three frames, `read` takes page 7 from frame 2. It takes page 2 from the database file, because its
+ * frame is copied, and page 5 too, because its frame is later. `laterFrames` reports that later frame.
+ *
  * The caller must hold a read transaction, which keeps checkpoints from overwriting the state.
  */
 export class Pages {

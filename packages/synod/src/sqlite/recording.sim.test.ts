@@ -16,7 +16,10 @@ import type { Database, SqlValue } from './database.ts'
 /** Violates UNIQUE, which ends the whole transaction under `OR ROLLBACK`. SQLite ignores the byte order mark. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (?), (1), (1)'
 
-/** Each has one parameter. */
+/**
+ * Each has one parameter. The tables have keys, triggers and defaults that are hard to replay. `words` is a full-text
+ * index, and `boxes` is an R*Tree. `rankedQuery` can make SQLite roll back the whole transaction.
+ */
 const statements = [
   'INSERT INTO t (v) VALUES (?) RETURNING id',
   'INSERT OR FAIL INTO t (v) VALUES (random() % 1000), (?), (random() % 3)',
@@ -39,6 +42,8 @@ const statements = [
 ]
 const parameters = [0, -0, 1, 2, 0.5, Number.NaN, Infinity, 2n ** 62n, 'a', 'a\0b', '\udc00', Buffer.of(1), null, true]
 const methods = ['run', 'get', 'all'] as const
+/** What a command can do next. Most actions run a statement, which reads its integers as bigints or as numbers. */
+const actions = ['draw', 'nest', 'bigints', 'numbers', 'bigints', 'numbers', 'bigints', 'numbers'] as const
 
 function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
   return items[choose(dice, items.length)] as Item
@@ -50,14 +55,13 @@ function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
  */
 function runRandomSteps(dice: RandomState, db: Database, random: () => number): void {
   for (let steps = 1 + choose(dice, 4); steps > 0; steps--) {
-    // Six of the eight actions run a statement, and half of those read integers as bigints.
-    const action = choose(dice, 8)
+    const action = pick(dice, actions)
 
     try {
-      if (action === 0) random()
-      else if (action === 1) db.transaction(() => runRandomSteps(dice, db, random))
+      if (action === 'draw') random()
+      else if (action === 'nest') db.transaction(() => runRandomSteps(dice, db, random))
       else {
-        const statement = db.prepare(pick(dice, statements), { readBigInts: action % 2 === 0 })
+        const statement = db.prepare(pick(dice, statements), { readBigInts: action === 'bigints' })
         statement[pick(dice, methods)](pick(dice, parameters) as SqlValue)
       }
     } catch (error) {

@@ -5,7 +5,13 @@
  * Recording the changed rows instead, as SQLite's changesets do, would not work. Changesets miss rowids, tables without
  * a primary key, sequences and full-text indexes, and applying them would fire triggers a second time.
  *
- * A recording is a list of encoded values, each of which is a `Boundary` or a `Step`.
+ * A recording is a list of encoded values, each of which is a `Boundary` or a `Step`. This one is of a command that
+ * inserts 'a', and then fails to insert 'b' with the same SQL in a nested transaction:
+ *
+ *     ["INSERT INTO t VALUES (?)", "all", 0, 0, "a"]
+ *     "begin"
+ *     [0, "all", 2, 0, "b"]      The first 0 refers to the SQL above, and the 2 is `failedBit`.
+ *     "undo"
  *
  * @module
  */

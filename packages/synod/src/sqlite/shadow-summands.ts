@@ -69,6 +69,9 @@ function entryBytesOf(db: DatabaseSync, tree: string, rowidTable: string): numbe
  *
  * - `…_node` has each node's number and its bytes.
  * - `…_rowid` has each row's ID, the number of its leaf, and the user's additional columns.
+ *
+ * Suppose that inserting row C splits a leaf with the rows A and B into the leaves (A) and (B, C). The old leaf
+ * subtracts the hashes of A and B, and the new leaves add those of A, B and C. Only C's remains, as without a split.
  */
 export function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summand {
   const rowidTable = `${owner}_rowid`

@@ -6,7 +6,6 @@ import type { DatabaseStorage, ExtraSums, ExtraSumsKeeper, RulesInForce, Storage
 import type { RecordingStorage, WriteRecorder, Writes } from '../machine/index.ts'
 import { emptyBookmark, readBookmark, writeBookmark } from './bookmark.ts'
 import { readRecords, replaceRecords, writeRecords } from './records.ts'
-import type { Bookmark } from './bookmark.ts'
 import { compactedSnapshot } from './compacted-copy.ts'
 import { Connection } from './connection.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
@@ -17,10 +16,11 @@ import { FileMedium } from './file-medium.ts'
 import type { Inputs } from './functions.ts'
 import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
-import { fingerprintOf, hasFingerprint, initialInputs, previewOf, runMigrations } from './migrations.ts'
+import { checkNotEdited, fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
+import { RunningSum } from './running-sum.ts'
 
 /**
  * One member's storage for a `sqlite` machine. It applies commands and migrations, and saves, copies and checksums the
@@ -38,9 +38,10 @@ import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
  *
  * - The main checksum, `sum`, covers the user's rows. Its hash has flaws, but must stay as early releases compute it.
  * - The `correction` cancels one flaw, by which `sum` can differ between Node.js versions.
- * - The _extra sum_ covers the data that `sum` misses, such as virtual tables. `ExtraSumsKeeper` calls it the "running
- *   sum".
+ * - The _running sum_ covers the data that `sum` misses, such as virtual tables.
  * - The _migration sum_ covers the rows that the latest change of version has written.
+ *
+ * The last two together are the _extra sums_.
  */
 export class SqliteStorage<Command, Result, Effect>
   implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper, DatabaseStorage, RecordingStorage
@@ -79,11 +80,7 @@ export class SqliteStorage<Command, Result, Effect>
   // `version` and `migrationSum` before the tentative change, for a rollback.
   private versionBefore = 0
   private migrationSumBefore: number | null = 0
-  /**
-   * A connection adds up only the changes since it was opened. The whole extra sum is the connection's part plus this
-   * base. Null if the extra sum is unknown.
-   */
-  private extraSumBase: number | null = 0
+  private runningSum = new RunningSum(0)
   /** The time and the random numbers of the running command. Undefined between commands. */
   private inputs: Inputs | undefined
   /** Set while a command is recorded. */
@@ -127,10 +124,16 @@ export class SqliteStorage<Command, Result, Effect>
     for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(this.schemaVersion))
   }
 
+  private get oldestVersion(): number {
+    return present(this.definitions[0], 'a machine has a version').version
+  }
+
   /** The version whose schema the user's code sees. */
   private get schemaVersion(): number {
     return this.version === 0 ? this.oldestVersion : this.version
   }
+
+  // The two databases that the user's code gets
 
   private createReader(): ReadonlyDatabase {
     // A read may use the real clock and real random numbers. A simulation must be repeatable, so there it gets neither.
@@ -223,39 +226,22 @@ export class SqliteStorage<Command, Result, Effect>
     this.recording?.boundary(boundary)
   }
 
-  private get oldestVersion(): number {
-    return present(this.definitions[0], 'a machine has a version').version
-  }
+  // Opening and saving
 
   /** Connects to the medium's current database, and continues from its bookmark. */
   private connect(): Connection {
     const { db } = this.medium
     const bookmark = orFail(() => readBookmark(db)) ?? emptyBookmark
-    this.checkMigrations(bookmark)
+    checkNotEdited(this.migrations, bookmark.migrations)
 
     const connection = orFail(() => new Connection(db, this.medium, this.rules))
     connection.checksum.sum = bookmark.sum
     connection.checksum.correction = bookmark.correction
     this.migrationSum = bookmark.migrationSum
-    this.extraSumBase = bookmark.extraSum
+    this.runningSum = new RunningSum(bookmark.runningSum)
     this.version = bookmark.migrations.length
     this.fingerprints = this.migrations.map((sql, at) => bookmark.migrations[at] ?? fingerprintOf(sql))
     return connection
-  }
-
-  /** Throws if a migration that the database has run was edited since. */
-  private checkMigrations(bookmark: Bookmark | undefined): void {
-    const ran = bookmark?.migrations ?? []
-    const edited = ran.findIndex((fingerprint, at) => {
-      const sql = this.migrations[at]
-      return sql !== undefined && !hasFingerprint(sql, fingerprint)
-    })
-
-    if (edited >= 0)
-      throw new StorageFailure(
-        `migration ${edited + 1} differs from the one that the database has run: restore it, and append a new migration`,
-        { code: 'incompatible' },
-      )
   }
 
   private filesOf(file: FileMedium): StorageFiles {
@@ -284,7 +270,7 @@ export class SqliteStorage<Command, Result, Effect>
     const bookmark = { index, sum, correction, migrations: this.fingerprints.slice(0, this.version) }
 
     connection.commit((db) => {
-      writeBookmark(db, { ...bookmark, migrationSum: this.migrationSum, extraSum: this.extraSum() })
+      writeBookmark(db, { ...bookmark, migrationSum: this.migrationSum, runningSum: this.readRunningSum() })
       writeRecords(db, changes)
       this.medium.commit()
     })
@@ -295,6 +281,8 @@ export class SqliteStorage<Command, Result, Effect>
   private reconnectIfReopened(): void {
     if (this.connection.db !== this.medium.db) this.connection = this.connect()
   }
+
+  // Commands and migrations
 
   apply(command: Command, context: CommandContext<Effect>): Result {
     return this.asCommand(context, () => {
@@ -400,47 +388,42 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
+  // Checksums
+
   /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
-    // The correction is known only if the extra sum is. `length` is the number of bytes that the digest had to read.
+    // The correction is known only if the running sum is.
     const correctedSum = this.lacksRunningSum ? null : (sum + correction) >>> 0
-    const digest = { sum, length: 0, content: correctedSum }
+    const bytesRead = 0
+    const digest = { sum, length: bytesRead, content: correctedSum }
     return { step: () => digest }
   }
 
   extraSums(): ExtraSums {
-    return [this.migrationSum, this.extraSum()]
+    return [this.migrationSum, this.readRunningSum()]
   }
 
-  /**
-   * Returns the extra sum. If the connection has missed a change, the sum is unknown from then on, until it is reset.
-   */
-  private extraSum(): number | null {
-    const sum = this.connection.extraSum()
-    if (sum !== null && this.extraSumBase !== null) return (this.extraSumBase + sum) >>> 0
-
-    this.extraSumBase = null
-    return null
+  private readRunningSum(): number | null {
+    return this.runningSum.read(this.connection.runningSumPart())
   }
 
-  /** Whether the extra sum is unknown. */
   get lacksRunningSum(): boolean {
-    return this.extraSumBase === null
+    return this.runningSum.isUnknown
   }
 
-  /** Restarts the extra sum from 0. All members do this at the same point in the log. */
+  /** Restarts the running sum from 0. All members do this at the same point in the log. */
   resetRunningSum(): void {
-    // The medium may reopen the database whenever no transaction is open, and `connect` would then load the old extra
-    // sum from the bookmark. This empty change opens a transaction, which stays open until the next save.
+    // The medium may reopen the database whenever no transaction is open, and `connect` would then load the old sum
+    // from the bookmark. This empty change opens a transaction, which stays open until the next save.
     this.connection.begin()
     this.connection.keep()
 
-    // This base makes the extra sum 0 from here on.
-    const sum = this.connection.extraSum()
-    this.extraSumBase = sum === null ? null : -sum
+    this.runningSum.reset(this.connection.runningSumPart())
     this.connection.checksum.correction = 0
   }
+
+  // Snapshots, and questions about upgrades
 
   snapshot(): SnapshotSource {
     // A database in a file was saved just before this call. One in memory is committed here, without a log index.
@@ -486,7 +469,7 @@ export class SqliteStorage<Command, Result, Effect>
   private *adoptReceivedDatabase(db: DatabaseSync, { index, records }: StorageProgress): Generator<void> {
     orFail(() => {
       const bookmark = readBookmark(db)
-      this.checkMigrations(bookmark)
+      checkNotEdited(this.migrations, bookmark?.migrations ?? [])
       writeBookmark(db, { ...emptyBookmark, ...bookmark, index })
     })
     yield* replaceRecords(db, records)

@@ -73,7 +73,14 @@ interface Unfinished {
  * against the cluster level and the budget, and applies it. Only the member that proposed the command has `contexts`,
  * one for each operation, through which the results reach the clients.
  *
- * A command may pause. `applyInSteps` then returns true, and the member calls `proceed` until that returns false.
+ * A command may pause. `applyInSteps` then returns true, and the member calls `proceed` until that returns false. There
+ * are two reasons for a pause:
+ *
+ * - A long operation has used up its step. Suppose that a command has a put, a deletion of 5,000 keys and another put.
+ *   `applyInSteps` applies the first put. Each `proceed` then deletes `keysPerStep` keys, and the last one also applies
+ *   the second put.
+ * - In Byzantine mode, the store holds too much compacted history. The command then waits before its first operation,
+ *   and each `proceed` checks the memory again.
  */
 export class ReplicatedStore implements StateMachine<StoreContext> {
   private current: Store

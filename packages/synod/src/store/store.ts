@@ -104,6 +104,13 @@ export interface StoreObserver extends ChangeObserver {
  * or compares many keys, continues in steps through `proceed`, so that it does not block the event loop. Such work is
  * written as a generator (`Steps`) that yields between steps.
  *
+ * An operation takes this path:
+ *
+ *     beginFor      checks permissions and alarms
+ *     run           dispatches on the type, and returns the result of an operation that has no steps
+ *     runOrDefer    keeps the steps of a deletion, a transaction or a lease's end, and runs them now unless it is long
+ *     proceed       runs the next step, and commits the revision after the last
+ *
  * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
  * fills in the pairs of its result afterward, so that reading them delays no other operation.
  */
@@ -563,8 +570,8 @@ export class Store {
     if (revision > this.revision) return errors.futureRevision
 
     this.compacted = revision
-    // `wholeAfter` tells the log which revisions must keep all their changes, even deletions: those after it. A watch
-    // may start at the compacted revision, so that revision is the first of them.
+    // The log keeps all changes, even deletions, of the revisions after `wholeAfter`. After a compaction at 10, a watch
+    // may still start at 10, so `wholeAfter` is 9. Only `dropDeletionsIfFull` moves it on to 10.
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
 

@@ -21,9 +21,10 @@ const jobs = sqliteTable('jobs', {
 const edits = sqliteTable('edits', { id: integer() })
 
 /** Opens a store at version 1 with the code of version 2, whose migration adds `tag` with this default. */
-function beforeSwitch(defaultSql = 'NULL'): Store {
+function beforeSwitch(defaultSql = 'NULL', furtherStatements: readonly string[] = []): Store {
   // SQLite adds a column whose default is an expression only to an empty table.
-  const migrations = [schema, `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${defaultSql}`]
+  const addTag = `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${defaultSql}`
+  const migrations = [schema, [addTag, ...furtherStatements].join('; ')]
   const machine = sqlite({ migrations, commands: { apply }, rollout: { from: 1, to: 2, commands: {} } })
   return open(undefined, machine as never)
 }
@@ -66,8 +67,8 @@ test('a pending column with a random default is refused', () => {
 })
 
 test('a view that gains a column is refused', () => {
-  // The text after the default extends the migration. The view `history` selects all columns of `edits`.
-  expect(() => beforeSwitch('NULL; ALTER TABLE edits ADD author')).toThrow('history.author to a view')
+  // The view `history` selects all columns of `edits`.
+  expect(() => beforeSwitch('NULL', ['ALTER TABLE edits ADD author'])).toThrow('history.author to a view')
 })
 
 test('an update of only pending columns changes nothing that members compare', () => {
@@ -96,19 +97,15 @@ test('an update with only unknown fields fails, as with the old code', () => {
 
 test('a database or a statement that is kept beyond the switch does not drop the new column', () => {
   const store = beforeSwitch()
-  // Keep three things from before the switch: a way to build an insert of `tag`, that insert already prepared, and a
-  // prepared statement on a table without pending columns.
-  let kept!: Record<'builtLater' | 'stale' | 'unaffected', () => unknown>
+  const insertTag = (orm: DrizzleDatabase) => orm.insert(jobs).values({ tag: 'x' }).returning({ tag: jobs.tag })
+  let kept!: { orm: DrizzleDatabase; insertOfTag: { get(): unknown }; queryWithoutTag: { all(): unknown } }
   command(store, (orm) => {
-    const insert = () => orm.insert(jobs).values({ tag: 'x' }).returning({ tag: jobs.tag })
-    const stale = insert().prepare()
-    const unaffected = orm.select().from(edits).prepare()
-    kept = { builtLater: () => insert().get(), stale: () => stale.get(), unaffected: () => unaffected.all() }
+    kept = { orm, insertOfTag: insertTag(orm).prepare(), queryWithoutTag: orm.select().from(edits).prepare() }
   })
 
   tentatively(store, () => store.migrate(2, context))
 
-  expect(command(store, kept.builtLater)).toEqual({ tag: 'x' })
-  expect(() => command(store, kept.stale)).toThrow('prepared before a migration')
-  expect(command(store, kept.unaffected)).toEqual([])
+  expect(command(store, () => insertTag(kept.orm).get())).toEqual({ tag: 'x' })
+  expect(() => command(store, () => kept.insertOfTag.get())).toThrow('prepared before a migration')
+  expect(command(store, () => kept.queryWithoutTag.all())).toEqual([])
 })

@@ -32,6 +32,13 @@ const markerPattern = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
  * 2. When the statement is prepared, the code that has created this dialect calls `asExpressions`, `untilSwitch` and,
  *    in a command, `hidingPending`.
  *
+ * For example, if `jobs.tag` is pending and has the default 'new':
+ *
+ *     Drizzle would generate                       this dialect generates
+ *     select "id", "jobs"."tag" from "jobs"        select "id", coalesce('new', NULL) from "jobs"
+ *     insert into "jobs" ("id", "tag") …           insert into "jobs" ("id") …
+ *     update "jobs" set "title" = ?, "tag" = ?     update "jobs" set "title" = ?
+ *
  * Two fields carry facts about the current statement from the first stage to the second, which resets them: `selection`
  * and `usesPending`.
  */

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { copy, folder, open, progress, run, save, sumOf } from '../../../test/fixtures/sqlite-store.ts'
+import { copy, folder, open, progress, run, save, sumOf, type Store } from '../../../test/fixtures/sqlite-store.ts'
+import type { SnapshotSource } from '../../core/index.ts'
 
 // Goal: a snapshot is an exact copy of the database at one moment, whatever is written while it is read.
 //
@@ -30,6 +31,22 @@ test('a snapshot replaces another database, and takes the index of its installat
   expect(query.all()).toEqual([{ v: 1 }])
   expect(sumOf(other)).toBe(sum)
 })
+
+/** Installs a snapshot in a new database, and calls `rewrite` after every twelfth chunk. */
+function installWhileRewriting(source: SnapshotSource, rewrite: () => void): Store {
+  const other = open(folder())
+  let chunks = 0
+  copy(source, other, 1, () => {
+    if (chunks % 12 === 0) rewrite()
+    chunks++
+  })
+  return other
+}
+
+/** How often the database's write-ahead log has started over. Its header has that count at offset 12. */
+function walRestartsIn(directory: string): number {
+  return readFileSync(join(directory, 'state.sqlite-wal')).readUInt32BE(12)
+}
 
 // SQLite appends changed pages to a write-ahead log (WAL), and a checkpoint copies them into the database file.
 test('overlapping snapshots are exact while commits and checkpoints rewrite every page', async () => {
@@ -64,27 +81,21 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
     })
 
     for (const { source, takenInRound } of sources) {
-      const other = open(folder())
-      let chunks = 0
-      const rewriteEvery12Chunks = (): void => {
-        if (chunks % 12 === 0) rewrite()
-        chunks++
-      }
-      copy(source, other, 1, rewriteEvery12Chunks)
+      const other = installWhileRewriting(source, rewrite)
 
+      // Every row of the copy ends with the number of the snapshot's round.
       const roundsInCopy = other.state.prepare('SELECT DISTINCT substr(at, 4001) AS at FROM t').all()
       expect(roundsInCopy).toEqual([{ at: `${takenInRound}` }])
       expect(other.state.prepare('SELECT * FROM pragma_integrity_check').get()).toEqual({ integrity_check: 'ok' })
     }
   }
 
-  // The WAL must start over at some point, although a transaction is nearly always open. Its header counts the restarts
-  // at offset 12.
-  const restarts = (): number => readFileSync(join(directory, 'state.sqlite-wal')).readUInt32BE(12)
-  const before = restarts()
+  // The WAL must start over at some point, although a transaction is nearly always open. Like a member, the test
+  // holds back its writes while the store is busy with a checkpoint.
+  const before = walRestartsIn(directory)
   const restartsAfterRewrite = (): number => {
     if (store.files?.isBusy?.() !== true) rewrite()
-    return restarts()
+    return walRestartsIn(directory)
   }
   await expect.poll(restartsAfterRewrite, { timeout: 60_000, interval: 1 }).toBeGreaterThan(before)
 })

@@ -61,8 +61,8 @@ test('an old backup restores into newer code, unless a migration fails on its da
 })
 
 test('newer code accepts a backup of an early build, which kept its clock, but older code does not', () => {
-  // A backup's head is Synod's bookkeeping. In build d088bcb2, it still has the old cluster's `clock`. Only that field
-  // and `version` matter here.
+  // A backup begins with a _head_, which is Synod's bookkeeping, and a restore passes that to `checkUsable`. Build
+  // d088bcb2 left the old cluster's `clock` in it. Only that field and `version` matter here.
   const empty = { sessions: [], lastEffect: 0, effects: [], digests: { next: 4, reports: [] } }
   const head = { ...empty, commands: 3, lastSession: 1, clock: 1e12, kind: 'sqlite', level: 0 }
 

@@ -35,6 +35,13 @@ type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
  * A checkpoint also lists the leases that were renewed. To save writes, it sets their `renewedBy` to the end of a new
  * window, which is in the future. Further renewals within that window need no record.
  *
+ * For example, in seconds on the lease clock:
+ *
+ *     10    The lease is renewed, and a checkpoint lists it. Its `renewedBy` becomes 70.
+ *     30    It is renewed again. Nothing is written, because most of its window is left.
+ *     50    It is renewed and acknowledged. Less than half of its window is left, so a checkpoint extends that to 110.
+ *     140   It has not been renewed since. A checkpoint advances the clock, which shows 30 s of idle time.
+ *
  * A client that saw its renewal acknowledged must get the full TTL from then on, whichever of the checkpoints in flight
  * survive a leader change. Suppose that a lease whose `renewedBy` is 70 s is renewed at 80 s. A checkpoint with the
  * time 75 s, or with 90 s, would make the lease seem idle for longer than it was. Each case needs a rule:

@@ -14,6 +14,15 @@ import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 //   `Lease.grantedAt` and `Lease.endedAt` are event numbers, and not times.
 // - _Lease time_ is in milliseconds. The leader advances it through log entries called _checkpoints_, so that the next
 //   leader knows how long each lease has been idle. `Leases.time` and `Lease.renewedBy` are lease times.
+//
+// For example, this is the life of a store's first lease, with lease times in seconds:
+//
+//     operation                                   clock   time   the lease
+//     grant                                       1       0      grantedAt is 1, and renewedBy is undefined
+//     checkpoint at 10                            1       10     renewedBy is 10
+//     checkpoint at 20, renewable until 80        1       20     renewedBy is 80, so it is not idle
+//     checkpoint at 95                            1       95     it has been idle for 15 s
+//     end                                         2       95     endedAt is 2
 
 /**
  * A lease with at most this many keys keeps no bounds for them (`keyBounds`). Checking so few keys one by one is fast,

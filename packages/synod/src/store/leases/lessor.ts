@@ -35,11 +35,16 @@ interface Countdown {
  *
  * The other members pass renewals and TTL requests on to the leader, in one of two ways:
  *
- * - A lease query is a direct message. It is fast, but not always available.
- * - A question goes through the log, as a `leaseAsk` (for the TTL) or a `leaseRenew`. The leader responds through the
- *   log too, with a `leaseTell` that repeats the question's ID.
+ * - A lease query is a direct message. It is fast, but not always available. The member sends it in `renewWithoutRead`
+ *   or `askAfterRead`, and the leader handles it in `respond`.
+ * - A question goes through the log, and so does its response. Every member applies both, and its store then calls the
+ *   method on the right:
  *
- * The store calls `granted`, `ended`, `restored`, `asked`, `renewalAsked` and `told` as it applies operations.
+ *       proposer   method            operation                 called on every member
+ *       member     ask               leaseAsk or leaseRenew    asked or renewalAsked, where only the leader acts
+ *       leader     proposeResponse   leaseTell                 told, where only the member that asked acts
+ *
+ * The store also calls `granted`, `ended` and `restored` as it applies operations.
  */
 export class Lessor implements StoreObserver {
   protected readonly member: LessorMember
@@ -169,7 +174,8 @@ export class Lessor implements StoreObserver {
 
   /**
    * The time that a lease has left after a leader change. The grace period is taken off the idle time instead of being
-   * added to the TTL, so a lease never has more than its TTL, however often the leader changes.
+   * added to the TTL, so a lease never has more than its TTL, however often the leader changes. With a TTL of 10 s and
+   * a grace period of 2 s, a lease that has been idle for 1 s gets 10 s, and one that has been idle for 5 s gets 7 s.
    */
   protected timeLeft({ ttlSeconds }: Lease, idleTime: Milliseconds): Milliseconds {
     return ttlSeconds * 1000 - Math.max(0, idleTime - this.graceMs)
@@ -275,6 +281,8 @@ export class Lessor implements StoreObserver {
     return sorted.map(({ lease }) => lease)
   }
 
+  // Requests to the leader
+
   /**
    * Renews leases in one round trip to the leader, without the linearizable read that otherwise precedes a renewal.
    * Returns false if nothing was sent: authentication is enabled, or the leader does not support lease queries.
@@ -360,6 +368,8 @@ export class Lessor implements StoreObserver {
       this.questions.delete(question)
     }
   }
+
+  // Responses through the log
 
   /** Called by the store when it applies a `leaseAsk`. The leader responds with the lease's remaining TTL. */
   asked(id: bigint, question: bigint): void {

@@ -26,6 +26,10 @@ interface Watched {
  * been _idle_, that is, without a renewal. If a lease is long overdue, the member proposes the expiration itself. An
  * expiration names the grant that it ends, so it has no effect if the lease was renewed in the meantime.
  *
+ * So there are two timers for each lease. Suppose that its TTL is 10 s, and `overdueAfterMs` is 5 s. The base class
+ * runs only on the primary, and proposes the expiration 10 s after the last renewal. This class runs on every member,
+ * and proposes it after 15 s, and then every 5 s until the lease has ended. Both read the `QuorumClock` below.
+ *
  * The primary also records the leases' idle times in the log, in _checkpoints_. Since those could be false, a member
  * reads them only once, at startup, when it has no observations of its own.
  */

@@ -35,12 +35,13 @@ test('memory stays bounded when writes and compactions outpace incremental recla
 })
 
 const aKey = fc.constantFrom('a', 'b', 'c', 'd')
-/** An operation, a restore, or a number, which stands for a compaction that many revisions back. */
+/** An operation, a compaction of all but the last few revisions, or a restore from a snapshot. */
+type Step = Operation | { readonly revisionsBack: number } | 'restore'
 const aStep = fc.oneof(
   { weight: 4, arbitrary: fc.tuple(aKey, fc.nat(600)).map(([key, length]) => put(key, { valueBytes: length })) },
   aKey.map(copy),
   aKey.map((key): Operation => ({ type: 'deleteRange', key: bytes(key), rangeEnd: bytes('d'), prevKv: false })),
-  fc.nat(3),
+  fc.nat(3).map((revisionsBack) => ({ revisionsBack })),
   fc.constant('restore' as const),
 )
 
@@ -54,7 +55,8 @@ function restore(machine: ReplicatedStore, from: ReplicatedStore): void {
 }
 
 test('members reject the same operations for lack of space, regardless of reclaiming and restores', () => {
-  const play = (steps: readonly (Operation | number | 'restore')[]): void => {
+  const play = (steps: readonly Step[]): void => {
+    // `eager` reclaims after every operation, `lazy` never does, and `restored` is sometimes replaced with a snapshot.
     const eager = budgeted({ storeBytes: 2500 })
     const lazy = budgeted({ storeBytes: 2500 })
     const restored = budgeted({ storeBytes: 2500 })
@@ -68,7 +70,9 @@ test('members reject the same operations for lack of space, regardless of reclai
       }
 
       const operation: Operation =
-        typeof step === 'number' ? { type: 'compact', revision: eager.store.revision - step, physical: false } : step
+        'revisionsBack' in step
+          ? { type: 'compact', revision: eager.store.revision - step.revisionsBack, physical: false }
+          : step
       const results = apply(eager, operation)
       eager.store.reclaim(Infinity)
 

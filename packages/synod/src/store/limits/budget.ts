@@ -64,7 +64,12 @@ export class Budget {
     return ++this.operations <= this.limits.operations
   }
 
-  /** Charges the command's next operation to the budget. Returns an error to reject it, or undefined to apply it. */
+  /**
+   * Charges the command's next operation to the budget. Returns an error to reject it, or undefined to apply it.
+   *
+   * Suppose that a command has 800,000 units left. An operation that needs 1,000,000 is rejected, and is charged
+   * 100,000 for its estimate. One that needs 700,000 still fits. After that, only those within `guaranteedWork` pass.
+   */
   refuse(store: Store, operation: Operation): StoreError | undefined {
     // An authenticated request is wrapped in a `caller` operation, which adds the name of the user.
     const unwrapped = withoutCaller(operation)
