@@ -9,7 +9,7 @@
 // - An _unknown call_ will never get a response, for example because it timed out. It stays open forever. Once it has
 //   taken effect, it is listed in `placedUnknown`.
 //
-// The model's states and results are stored once, by `JustInTime`, and configurations refer to them by an ID.
+// The model's states and results are stored once, by `InternedModel`, and configurations refer to them by an ID.
 
 /** A call in flight, or an unknown call. */
 export interface OpenCall<Operation> {

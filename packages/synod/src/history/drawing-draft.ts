@@ -7,6 +7,9 @@ import { Search } from './search.ts'
 
 // Builds the data for a history's timeline. Besides the calls, it has _partial linearizations_: for each call, the
 // longest legal order of calls that was found to contain it.
+//
+// For example, `write 1` and `write 2` overlap, and a later read returns 9. No order has all three calls. Both writes
+// get the partial linearization "write 1, write 2", and the read gets none.
 
 /** The maximum total length of all partial linearizations. */
 const totalOrderLengthMax = 300_000
@@ -23,14 +26,15 @@ const coveredInARowMax = 64
  */
 export class Draft<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
-  private readonly lanes: string[] = []
-  private readonly laneIds = new Map<string, number>()
+  /** The clients' names. */
+  private readonly lanes = new NumberedTexts()
   private readonly drawnCalls: DrawnCall[] = []
-  /** Each call's drawn index, under two keys: the call itself, and its `timingKey`, which also finds a copy of it. */
-  private readonly drawnIndexByCall = new Map<Call<Operation, Result> | string, number>()
+  private readonly drawnIndexByCall = new Map<Call<Operation, Result>, number>()
+  /** The same by `timingKey`, which also finds a call that the model's `prepare` has copied. */
+  private readonly drawnIndexByTiming = new Map<string, number>()
   private readonly partials: Partial[] = []
-  private readonly states: string[] = []
-  private readonly stateIds = new Map<string, number>()
+  /** The descriptions of the model's states. */
+  private readonly states = new NumberedTexts()
   /** The total length of the partial linearizations so far. */
   private totalOrderLength = 0
 
@@ -40,10 +44,10 @@ export class Draft<Operation, Result, State> {
 
   add(call: Call<Operation, Result>, mark: DrawnCall['mark']): void {
     const { client, operation, result, invoked, returned, outcome, reason } = call
-    const lane = indexIn(this.lanes, this.laneIds, client)
+    const lane = this.lanes.numberOf(client)
 
     this.drawnIndexByCall.set(call, this.drawnCalls.length)
-    this.drawnIndexByCall.set(timingKey(call), this.drawnCalls.length)
+    this.drawnIndexByTiming.set(timingKey(call), this.drawnCalls.length)
     this.drawnCalls.push({
       lane,
       partition: this.model.partition?.(operation) ?? '',
@@ -101,10 +105,10 @@ export class Draft<Operation, Result, State> {
 
   finish(operations: number): Drawing {
     const { lanes, drawnCalls, partials, states } = this
-    return { lanes, calls: drawnCalls, partials, states, operations }
+    return { lanes: lanes.texts, calls: drawnCalls, partials, states: states.texts, operations }
   }
 
-  /** Runs the model along an order, and returns the value for `Partial.states`. */
+  /** Runs the model along an order, and returns the numbers of the initial state and of the state after each call. */
   private statesAlong(order: Int32Array, searchedCalls: readonly Call<Operation, Result>[]): number[] {
     let state: State | undefined = this.model.initial
     const states = [this.stateId(state)]
@@ -120,12 +124,12 @@ export class Draft<Operation, Result, State> {
     // A model that cannot encode its states as text has the word `lineage` in place of that function.
     const { encode } = this.model
     const text = this.model.describeState?.(state) ?? (encode === 'lineage' ? '' : encode(state))
-    return indexIn(this.states, this.stateIds, text)
+    return this.states.numberOf(text)
   }
 
   /** Returns the drawn index of a call or of a copy of it, or -1 if the call is not drawn. */
   private drawnIndexOf(call: Call<Operation, Result>): number {
-    return this.drawnIndexByCall.get(call) ?? this.drawnIndexByCall.get(timingKey(call)) ?? -1
+    return this.drawnIndexByCall.get(call) ?? this.drawnIndexByTiming.get(timingKey(call)) ?? -1
   }
 }
 
@@ -149,16 +153,20 @@ function keepIfLonger(order: Int32Array, longest: Int32Array[]): void {
   }
 }
 
-/**
- * Returns the index of a text in a list, appending it if it is new. `indexes` maps the list's texts to their indexes.
- */
-function indexIn(list: string[], indexes: Map<string, number>, text: string): number {
-  const known = indexes.get(text)
-  if (known !== undefined) return known
+/** A list of distinct texts, to which a drawing refers by index. */
+class NumberedTexts {
+  readonly texts: string[] = []
+  private readonly indexes = new Map<string, number>()
 
-  indexes.set(text, list.length)
-  list.push(text)
-  return list.length - 1
+  /** Returns the text's index, and appends the text if it is new. */
+  numberOf(text: string): number {
+    const known = this.indexes.get(text)
+    if (known !== undefined) return known
+
+    this.indexes.set(text, this.texts.length)
+    this.texts.push(text)
+    return this.texts.length - 1
+  }
 }
 
 /** Identifies a call by its client and times, which stay the same if the model's `prepare` copies the call. */

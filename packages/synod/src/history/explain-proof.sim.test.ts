@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { explainViolation } from '../../test/fixtures/history/explain-violation.ts'
 import { check, modelOf, parseHistory, Recorder } from './index.ts'
-import type { Call, History, RegisterOperation, RegisterResult, StoreOperation, StoreResult } from './index.ts'
+import type { Call, History, Model, RegisterOperation, RegisterResult, StoreOperation, StoreResult } from './index.ts'
 import { Meter } from './limits.ts'
 import { arrange } from './problem.ts'
 import { Search } from './search.ts'
@@ -19,6 +19,23 @@ function readHistory(name: string): History {
   return parseHistory(readFileSync(join(folder, name), 'utf8'))
 }
 
+/** Returns the calls up to the blocked call's response. All but the `required` ones get an unknown outcome. */
+function withOthersUnknown(calls: readonly Call[], required: readonly Call[], blocked: Call): Call[] {
+  return calls.flatMap((call): Call[] => {
+    const isInvokedLater = call.invoked > blocked.returned
+    if (isInvokedLater) return []
+    const isStillInFlight = call.returned > blocked.returned
+    if (isStillInFlight) return [{ ...call, outcome: 'unknown', returned: Infinity }]
+    return [required.includes(call) ? call : { ...call, outcome: 'unknown' }]
+  })
+}
+
+/** Like `check`, but for calls instead of a history. The search may leave out any call with an unknown outcome. */
+function hasNoValidOrder(calls: readonly Call[], model: Model<unknown, unknown, unknown>): boolean {
+  const noLimits = new Meter({})
+  return new Search(arrange(calls, model), model, noLimits).run(Infinity) === 'not-linearizable'
+}
+
 describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (name) => {
   const history = readHistory(name)
   const { explanation } = explainViolation(history)
@@ -29,20 +46,8 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
     if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
     const { blocked, proof } = explanation
 
-    // Whether the `required` calls alone refute the history, up to the blocked call's response. All other calls get an
-    // unknown outcome, so that the search may place them or leave them out.
-    const isRefutedBy = (required: readonly Call[]): boolean => {
-      const calls = verdict.calls.flatMap((call): Call[] => {
-        const isInvokedLater = call.invoked > blocked.returned
-        if (isInvokedLater) return []
-        const isStillInFlight = call.returned > blocked.returned
-        if (isStillInFlight) return [{ ...call, outcome: 'unknown', returned: Infinity }]
-        return [required.includes(call) ? call : { ...call, outcome: 'unknown' }]
-      })
-      // `check` takes only histories, so run its search directly, without limits.
-      const search = new Search(arrange(calls, model), model, new Meter({}))
-      return search.run(Infinity) === 'not-linearizable'
-    }
+    const isRefutedBy = (required: readonly Call[]): boolean =>
+      hasNoValidOrder(withOthersUnknown(verdict.calls, required, blocked), model)
     // `isRefutedBy` compares calls by identity, so look up each call of the proof among this verdict's calls.
     const proofCalls = proof.map(
       (call) => verdict.calls.find(({ client, invoked }) => client === call.client && invoked === call.invoked) ?? call,
@@ -65,8 +70,9 @@ test('a proof includes the write that overwrote the stale value', () => {
   recorder.invoke('b', 1.5, { type: 'write', value: 0 })
   recorder.ok('b', 2, null)
 
-  // This failed compare-and-swap changes nothing, so it fits anywhere. The proof may treat `write 1` as optional. If
-  // the search then placed this call too early, it would conclude that `write 1` can no longer take effect.
+  // This failed compare-and-swap is a trap for the search. It changes nothing, so it seems safe to put it first in the
+  // order. But it began after `write 1` had returned, so that would rule out the write. The read of 1 would then look
+  // impossible for the wrong reason, and b would be missing from the proof.
   recorder.invoke('c', 3, { type: 'cas', from: 5, to: 6 })
   recorder.ok('c', 4, false)
 

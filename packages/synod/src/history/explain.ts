@@ -14,6 +14,10 @@ import { findStarts, initialStart } from './window-starts.ts'
 //   with the calls that can follow it, is a _start_.
 // - The _proof_ begins at the initial state, and stands on its own.
 //
+// For example, the values 1 to 50 are each written to a register and read back, and then a read returns 7. The window
+// is that last read alone, and its only start has the state 50. The proof is the read of 50 followed by the read of 7:
+// whatever became of the writes, 7 cannot have come back after 50.
+//
 // `shrink` finds both by trial: it leaves out some calls, and searches again. It returns undefined if it cannot show
 // that the calls it was given have no linearization.
 

@@ -4,15 +4,13 @@ import {
   hasUnplacedEarlierTwin,
   inserted,
   isReady,
-  noState,
   without,
   withPlaced,
   type Configuration,
   type Configurations,
   type OpenCall,
-  type Token,
 } from './configurations.ts'
-import { LimitReached } from './limits.ts'
+import { anyResult, InternedModel } from './interned-model.ts'
 import type { Model } from './model.ts'
 
 // Checks linearizability while a history is being recorded, by keeping every order of the calls that is still possible.
@@ -28,10 +26,7 @@ import type { Model } from './model.ts'
 //   state so far. A _token_ stands for a result that it could have returned, such as the read's 0 and 1 above.
 // - An _unknown call_ will never get a response. Once it has taken effect, it is listed in `placedUnknown`.
 //
-// The model's states and results are _interned_: each is stored once, and configurations refer to it by an ID.
-
-/** Passed to the model in place of a result that is not known yet. The model then allows any result. */
-const anyResult = undefined
+// Configurations refer to the model's states and results by IDs, which `InternedModel` assigns.
 
 /** At most this many states and results are stored for each configuration that the limit allows. */
 const valuesPerConfiguration = 16
@@ -47,35 +42,16 @@ const valuesPerConfiguration = 16
  * The methods throw `LimitReached` if one step produces more than `limit` configurations.
  */
 export class JustInTime<Operation, Result> {
-  private readonly model: Model<Operation, Result, unknown>
+  private readonly model: InternedModel<Operation, Result>
   private readonly limit: number
-  /**
-   * Returns a text that is equal only for equal states. Undefined if the model identifies its states by _lineage_
-   * instead: two states are then equal only if the same operation led to them from the same state.
-   */
-  private readonly encode: ((state: unknown) => string) | undefined
-  /** The IDs of states and results, by their encoding. */
-  private ids = new Map<string, number>()
-  /** For each ID, its state, or undefined if the ID stands for a result. */
-  private values: unknown[] = []
-  /** For each ID, its encoding, or undefined for a state that is identified by lineage. */
-  private texts: (string | undefined)[] = []
-  /** Only for lineage: maps the ID of a state, and the text of an operation, to the ID of the next state. */
-  private transitions = new Map<number, Map<string, number>>()
 
   constructor(model: Model<Operation, Result, unknown>, limit: number) {
-    this.model = model
+    this.model = new InternedModel(model, valuesPerConfiguration * limit)
     this.limit = limit
-    // A nondeterministic model arrives wrapped in a deterministic one, whose states are sets of the original's states.
-    // Configurations can already represent alternatives, so this class uses the original, `model.nondeterministic`.
-    const { nondeterministic } = model
-    if (nondeterministic !== undefined) this.encode = (state) => nondeterministic.encode(state)
-    else this.encode = model.encode === 'lineage' ? undefined : model.encode
   }
 
   begin(): Configurations<Operation> {
-    const initial = this.model.nondeterministic?.initial ?? this.model.initial
-    const configuration = { state: this.internState(initial), placed: [], idle: [], placedUnknown: [] }
+    const configuration = { state: this.model.initialState(), placed: [], idle: [], placedUnknown: [] }
     return { open: new Map(), all: [configuration] }
   }
 
@@ -118,7 +94,7 @@ export class JustInTime<Operation, Result> {
       for (const token of entry.tokens) {
         // `stateAfter` matters only for a nondeterministic model, whose token is the state before the call. An idle
         // call changes nothing, so that is also the state after it.
-        const placed = withPlaced(configuration, { id, token, stateAfter: this.stateToRemember(token) })
+        const placed = withPlaced(configuration, { id, token, stateAfter: this.model.stateToRemember(token) })
         found.add(this.recordIdleResults(placed, open))
       }
     }
@@ -143,7 +119,7 @@ export class JustInTime<Operation, Result> {
     for (const configuration of from.all) {
       const entry = configuration.placed.find((placed) => placed.id === id)
       if (entry === undefined) toExplore.push(configuration)
-      else if (this.fits(entry.token, entry.stateAfter, call, result)) accept(configuration)
+      else if (this.model.fits(entry.token, entry.stateAfter, call, result)) accept(configuration)
     }
 
     // In the other configurations, try to place the call after each possible sequence of other open calls. The loop
@@ -159,15 +135,14 @@ export class JustInTime<Operation, Result> {
       // Second possibility: the call takes effect now. If that leaves the state as it is, the first possibility has
       // covered it. The exception is a call with a successor, because such a call collects no results while it is idle.
       if (isReady(call, configuration, from.open)) {
-        for (const state of this.statesAfter(configuration.state, call, result)) {
+        for (const state of this.model.statesAfter(configuration.state, call, result)) {
           if (state !== configuration.state || call.hasSuccessor) accept({ ...configuration, state })
         }
       }
 
       // Third possibility: another open call comes first. The model may know that this cannot help. For example, if
       // revisions only grow and the state has revision 6, no later state explains a response with revision 5.
-      const isLaterPointless = this.model.isPast?.(this.values[configuration.state], result) === true
-      if (isLaterPointless) continue
+      if (this.model.isPast(configuration.state, result)) continue
       for (const other of open.values()) toExplore.push(...this.place(other, configuration, from.open))
     }
 
@@ -198,60 +173,30 @@ export class JustInTime<Operation, Result> {
 
   /** Discards the states and results that no configuration uses. The others get new IDs. */
   compact(from: Configurations<Operation>): Configurations<Operation> {
-    const { values, texts, transitions } = this
-    this.ids = new Map()
-    this.values = []
-    this.texts = []
-    this.transitions = new Map()
-
-    // Interns a value of the old tables again, and returns its new ID. `noState` is negative, and stays as it is.
-    const newIds = new Map<number, number>()
-    const reintern = (id: number): number => {
-      if (id < 0) return id
-      const to = newIds.get(id) ?? this.intern(texts[id], values[id])
-      newIds.set(id, to)
-      return to
-    }
-
-    const all = from.all.map(({ state, placed, idle, placedUnknown }) => ({
-      state: reintern(state),
-      placed: placed.map(({ id, token, stateAfter }) => ({
-        id,
-        token: reintern(token),
-        stateAfter: reintern(stateAfter),
+    const all = this.model.compact((keep) =>
+      from.all.map(({ state, placed, idle, placedUnknown }) => ({
+        state: keep(state),
+        placed: placed.map(({ id, token, stateAfter }) => ({ id, token: keep(token), stateAfter: keep(stateAfter) })),
+        idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(keep) })),
+        placedUnknown,
       })),
-      idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(reintern) })),
-      placedUnknown,
-    }))
-
-    // Keep the cached transitions whose two states have both survived.
-    for (const [state, steps] of transitions) {
-      const kept = [...steps].flatMap(([text, to]): [string, number][] =>
-        newIds.has(to) ? [[text, reintern(to)]] : [],
-      )
-      if (newIds.has(state) && kept.length > 0) this.transitions.set(reintern(state), new Map(kept))
-    }
+    )
     return { open: from.open, all }
   }
 
   /** Returns the model's state that a configuration's state ID stands for. */
   stateOf(configuration: Configuration): unknown {
-    return this.values[configuration.state]
+    return this.model.stateWithId(configuration.state)
   }
 
   /** The number of stored states and results. */
   get size(): number {
-    return this.values.length
+    return this.model.size
   }
 
   /** Describes the distinct current states of all configurations. */
   describe(from: Configurations<Operation>): string[] {
-    const { nondeterministic } = this.model
-    const text = (state: unknown): string => {
-      if (nondeterministic === undefined) return this.model.describeState?.(state) ?? this.encode?.(state) ?? ''
-      return nondeterministic.describeState?.(state) ?? nondeterministic.encode(state)
-    }
-    return [...new Set(from.all.map(({ state }) => text(this.values[state])))]
+    return [...new Set(from.all.map(({ state }) => this.model.describeState(state)))]
   }
 
   /**
@@ -264,7 +209,7 @@ export class JustInTime<Operation, Result> {
     open: ReadonlyMap<number, OpenCall<Operation>>,
   ): Configuration[] {
     const { id, isUnknown, hasSuccessor } = call
-    if (!hasSuccessor && this.onlyReads(call)) return []
+    if (!hasSuccessor && this.model.onlyReads(call)) return []
 
     const hasTakenEffect =
       configuration.placedUnknown.includes(id) || configuration.placed.some((placed) => placed.id === id)
@@ -273,16 +218,16 @@ export class JustInTime<Operation, Result> {
     // Identical unknown calls are interchangeable, so it is enough to try them in the order of their IDs.
     if (isUnknown && hasUnplacedEarlierTwin(call, configuration, open)) return []
 
-    const possible = this.statesAfter(configuration.state, call, anyResult)
+    const possible = this.model.statesAfter(configuration.state, call, anyResult)
     const states = possible.filter((state) => hasSuccessor || state !== configuration.state)
     if (isUnknown) {
       const placedUnknown = inserted(configuration.placedUnknown, id)
       return states.map((state) => this.recordIdleResults({ ...configuration, state, placedUnknown }, open))
     }
 
-    const token = this.tokenOf(configuration.state, call)
+    const token = this.model.tokenOf(configuration.state, call)
     return states.map((state) => {
-      const placed = withPlaced(configuration, { id, token, stateAfter: this.stateToRemember(state) })
+      const placed = withPlaced(configuration, { id, token, stateAfter: this.model.stateToRemember(state) })
       return this.recordIdleResults({ ...placed, state }, open)
     })
   }
@@ -297,9 +242,9 @@ export class JustInTime<Operation, Result> {
     const idle = configuration.idle.map((entry) => {
       const call = open.get(entry.id)
       if (call === undefined || call.hasSuccessor || !isReady(call, configuration, open)) return entry
-      if (!this.mayKeepState(configuration.state, call)) return entry
+      if (!this.model.mayKeepState(configuration.state, call)) return entry
 
-      const token = this.tokenOf(configuration.state, call)
+      const token = this.model.tokenOf(configuration.state, call)
       return entry.tokens.includes(token) ? entry : { id: entry.id, tokens: [...entry.tokens, token] }
     })
     return { ...configuration, idle }
@@ -309,86 +254,6 @@ export class JustInTime<Operation, Result> {
   private hasIdleResult(configuration: Configuration, call: OpenCall<Operation>, result: Result): boolean {
     const tokens = configuration.idle.find((idle) => idle.id === call.id)?.tokens ?? []
     // Only a nondeterministic model needs the state after the call. Its token is the state before, which is the same.
-    return tokens.some((token) => this.fits(token, /* stateAfter */ token, call, result))
+    return tokens.some((token) => this.model.fits(token, /* stateAfter */ token, call, result))
   }
-
-  /** Whether the model says that the call never changes any state. */
-  private onlyReads({ operation }: OpenCall<Operation>): boolean {
-    return this.model.isPure?.(operation, anyResult) === true
-  }
-
-  /** Whether the call may change nothing in this state. */
-  private mayKeepState(state: number, call: OpenCall<Operation>): boolean {
-    const { nondeterministic } = this.model
-    if (nondeterministic !== undefined) return this.statesAfter(state, call, anyResult).includes(state)
-    if (this.onlyReads(call)) return true
-
-    const value = this.values[state]
-    const after = this.model.step(value, call.operation, anyResult)
-    if (after === value) return true
-    // The step has returned another object, which may still stand for an equal state.
-    return after !== undefined && this.encode !== undefined && this.encode(after) === this.encode(value)
-  }
-
-  /** Returns the `Token` that identifies the call's result if it takes effect in this state. */
-  private tokenOf(state: number, { operation }: OpenCall<Operation>): Token {
-    if (this.model.answer === undefined || this.model.nondeterministic !== undefined) return state
-
-    const result = this.model.answer(this.values[state], operation)
-    // Results are only compared, so their encoding is all that is stored.
-    return this.intern(encodeResult(result), /* value */ undefined)
-  }
-
-  /** Returns the value for `Placed.stateAfter`. */
-  private stateToRemember(state: number): number {
-    return this.model.nondeterministic === undefined ? noState : state
-  }
-
-  /** Whether a call that took effect with this `Token`, and led to `stateAfter`, could have returned this result. */
-  private fits(token: Token, stateAfter: number, call: OpenCall<Operation>, result: Result): boolean {
-    if (this.model.nondeterministic !== undefined) return this.statesAfter(token, call, result).includes(stateAfter)
-    if (this.model.answer !== undefined) return this.ids.get(encodeResult(result)) === token
-    return this.model.step(this.values[token], call.operation, result) !== undefined
-  }
-
-  /** Returns the IDs of the possible states after the call, or none if it cannot return `result` in this state. */
-  private statesAfter(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
-    const value = this.values[state]
-    const { nondeterministic } = this.model
-    if (nondeterministic !== undefined)
-      return nondeterministic.steps(value, call.operation, result).map((next) => this.internState(next))
-
-    const after = this.model.step(value, call.operation, result)
-    if (after === undefined) return []
-    if (after === value) return [state]
-    if (this.encode !== undefined) return [this.internState(after)]
-
-    // The model identifies its states by lineage.
-    const transitions = this.transitions.get(state) ?? new Map<string, number>()
-    const id = transitions.get(call.text) ?? this.internState(after)
-    transitions.set(call.text, id)
-    this.transitions.set(state, transitions)
-    return [id]
-  }
-
-  private internState(state: unknown): number {
-    return this.intern(this.encode === undefined ? undefined : `state ${this.encode(state)}`, state)
-  }
-
-  /** Returns the ID of a state or result. One without a `text` cannot be looked up, and always gets a new ID. */
-  private intern(text: string | undefined, value: unknown): number {
-    const known = text === undefined ? undefined : this.ids.get(text)
-    if (known !== undefined) return known
-
-    if (this.values.length >= valuesPerConfiguration * this.limit) throw new LimitReached('memory')
-    const id = this.values.length
-    this.texts.push(text)
-    this.values.push(value)
-    if (text !== undefined) this.ids.set(text, id)
-    return id
-  }
-}
-
-function encodeResult(result: unknown): string {
-  return `answer ${JSON.stringify(result)}`
 }

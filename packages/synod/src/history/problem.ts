@@ -20,7 +20,12 @@ export interface CallClass<Operation, Result> {
 /**
  * The input of a search. Calls are numbered by their index in `calls`: first the completed ones, and then the unknown
  * ones, each group in order of invocation. Times are replaced by _ranks_, which are positions in the order of all
- * invocations and returns.
+ * invocations and returns. For example:
+ *
+ *     call                       number   invokedRank   returnedRank
+ *     write 1, from 10 to 40     0        0             3
+ *     write 2 at 20, timed out   2        1             none
+ *     read, from 30 to 50        1        2             4
  */
 export interface Problem<Operation, Result> {
   readonly calls: readonly Call<Operation, Result>[]
@@ -35,7 +40,8 @@ export interface Problem<Operation, Result> {
   readonly classes: readonly CallClass<Operation, Result>[]
   /**
    * For each unknown call, the rank after which it cannot take effect, or `noDeadline`. The index is the call's number
-   * minus `completedCount`. Only a completed call that `explain` has made optional has a deadline: its return.
+   * minus `completedCount`. A call that timed out has none. But to see whether a completed call matters, `explain`
+   * turns it into an unknown one, and its return then becomes its deadline.
    */
   readonly deadline: Int32Array
   /**

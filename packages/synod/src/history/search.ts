@@ -1,10 +1,12 @@
 import { assert, random, seeded } from '../core/index.ts'
 import type { Meter } from './limits.ts'
 import type { Model } from './model.ts'
+import { Deadlines } from './deadlines.ts'
 import { classAt, noDeadline } from './problem.ts'
 import type { Problem } from './problem.ts'
 import { States } from './states.ts'
 import { CallSet } from './call-set.ts'
+import { UnplacedCalls } from './unplaced-calls.ts'
 import { Visited } from './visited.ts'
 
 /** The result of a search. `paused` means that it has used up its steps, and can be resumed. */
@@ -28,6 +30,10 @@ const byForce = 1
  * model's current state, and if no unplaced call had already returned when it was invoked. The search succeeds once all
  * _completed_ calls are placed. Calls with an _unknown_ outcome may be placed or left out.
  *
+ * For example, a register holds 0, `write 1` and `write 2` overlap, and a later read returns 1. The search places
+ * `write 1` and then `write 2`, after which the read does not fit. It backtracks, places the writes in the other order,
+ * and can then place the read.
+ *
  * Everything is an integer, for speed:
  *
  * - Calls are numbered, the completed ones first. With 5 completed and 2 unknown calls, the unknown ones are 5 and 6.
@@ -35,15 +41,11 @@ const byForce = 1
  * - Each state of the model has an ID, which `states` assigns.
  * - Times are _ranks_: positions in the order of all invocations and returns.
  *
- * An unknown call may have a _deadline_, the rank after which it can no longer take effect. Placing a call that was
- * invoked after that rank _passes_ the deadline: from then on, the unknown call cannot be placed. Deadlines occur only
- * when `explain` makes a completed call optional, to see whether it matters.
- *
  * The search is a loop instead of a recursion, so that it can pause. `depth` is the number of placed calls, and the
  * search looks for the next one in three phases:
  *
  * 1. `pure`: Places every pure call (one that changes no state, such as a read) that fits. This rules nothing out, so
- *    no alternative is tried. The exception is a pure call that would pass a deadline, which is left to phase 2.
+ *    no alternative is tried. (For an exception that concerns only `explain`, see `passesDeadline`.)
  * 2. `completed`: Tries each of the other completed calls.
  * 3. `unknown`: Tries each unknown call that would make a difference.
  *
@@ -63,20 +65,17 @@ export class Search<Operation, Result, State> {
   private readonly visited: Visited
   private readonly onStuck: OnStuck | undefined
   /**
-   * These two link the events of the unplaced completed calls into a circular list, in rank order. Node `call` is the
-   * call's invocation, and node `call + completedCount` is its return. The calls that can come next are those at the
-   * front of the list, before the first return.
+   * The invocations and returns of the unplaced completed calls, in rank order. Node `call` is the call's invocation,
+   * and node `call + completedCount` is its return. The calls before the first return are those that can come next.
    */
-  private readonly nextNode: Int32Array
-  private readonly previousNode: Int32Array
-  /** The extra node at which the list begins and ends. */
-  private readonly head: number
+  private readonly unplaced: UnplacedCalls
   private readonly placedCompleted: CallSet
   private readonly placedUnknown: CallSet
-  /** `placedUnknown` without the calls whose deadline has passed. Undefined if no call has a deadline. */
-  private readonly unexpiredUnknown: CallSet | undefined
-  /** For each depth, the highest invocation rank of a placed call. A deadline before that rank has passed. */
-  private readonly latestInvocation: Int32Array
+  /**
+   * Undefined in a normal check. When `explain` makes a completed call optional, that call becomes an unknown one with
+   * a _deadline_: it must take effect before its return, or not at all.
+   */
+  private readonly deadlines: Deadlines | undefined
   /** A random number for each completed call. */
   private readonly zobrist: Int32Array
   /**
@@ -93,7 +92,7 @@ export class Search<Operation, Result, State> {
   private readonly placement: Uint8Array
   private depth = 0
   private phase: 'pure' | 'completed' | 'unknown' = 'pure'
-  /** A node in the list or, in the `unknown` phase, the next unknown call to try. */
+  /** A node of `unplaced` or, in the `unknown` phase, the next unknown call to try. */
   private cursor: number
 
   constructor(
@@ -117,8 +116,7 @@ export class Search<Operation, Result, State> {
     this.placedCompleted = new CallSet(completedCount)
     this.placedUnknown = new CallSet(calls.length - completedCount)
     const hasDeadlines = problem.deadline.some((rank) => rank < noDeadline)
-    this.unexpiredUnknown = hasDeadlines ? new CallSet(calls.length - completedCount) : undefined
-    this.latestInvocation = new Int32Array(calls.length + 1).fill(-1)
+    this.deadlines = hasDeadlines ? new Deadlines(problem, this.placedUnknown) : undefined
     this.visited = new Visited(this.placedCompleted.words.length, this.placedUnknown.words.length, meter)
 
     // The seed is arbitrary. It only has to be the same in every run.
@@ -128,11 +126,8 @@ export class Search<Operation, Result, State> {
     this.statesBefore = new Int32Array(calls.length)
     this.placement = new Uint8Array(calls.length)
 
-    this.head = 2 * completedCount
-    const { next, previous } = ringOf(problem)
-    this.nextNode = next
-    this.previousNode = previous
-    this.cursor = next[this.head] ?? this.head
+    this.unplaced = new UnplacedCalls(problem)
+    this.cursor = this.unplaced.first
   }
 
   /** The placed calls in their order: a linearization, once one was found. */
@@ -147,8 +142,8 @@ export class Search<Operation, Result, State> {
     while (this.meter.steps < until) {
       switch (this.phase) {
         case 'pure':
-          // The cursor stops at the first return, so it reaches the head only if every completed call is placed.
-          if (this.cursor === this.head) return 'linearizable'
+          // The cursor stops at the first return, so it reaches the end only if every completed call is placed.
+          if (this.cursor === this.unplaced.end) return 'linearizable'
           if (!this.stepPure() && !this.backtrack()) return 'not-linearizable'
           break
         case 'completed':
@@ -180,7 +175,7 @@ export class Search<Operation, Result, State> {
     }
 
     // A call that was just placed has left the list, but still links to the node after it.
-    this.cursor = this.at(this.nextNode, call)
+    this.cursor = this.unplaced.after(call)
     return true
   }
 
@@ -192,7 +187,7 @@ export class Search<Operation, Result, State> {
     if (this.returnRankOf(returning) > this.returnRankOf(this.blockedBy)) this.blockedBy = returning
 
     this.phase = 'completed'
-    this.cursor = this.at(this.nextNode, this.head)
+    this.cursor = this.unplaced.first
     if (this.canNeverFit(returning)) return false
 
     // `add` returns false if the configuration was there already.
@@ -216,22 +211,22 @@ export class Search<Operation, Result, State> {
 
     // Without deadlines, the `pure` phase has already tried every pure call. With deadlines, it may have left some to
     // this phase, so all calls are tried here.
-    const hasDeadlines = this.unexpiredUnknown !== undefined
+    const hasDeadlines = this.deadlines !== undefined
     const isCandidate = (hasDeadlines || !this.isPure(call)) && this.isClientReady(call)
     const after = isCandidate ? this.tryCall(call) : doesNotFit
-    if (after === doesNotFit) this.cursor = this.at(this.nextNode, call)
+    if (after === doesNotFit) this.cursor = this.unplaced.after(call)
     else this.descend(call, after)
   }
 
   /** One step of the `unknown` phase: tries to place the call at the cursor. Returns false if there are no more. */
   private stepUnknown(): boolean {
     const call = this.cursor
-    const { calls, completedCount, invokedRank, deadline, twin } = this.problem
+    const { calls, completedCount, invokedRank, twin } = this.problem
     // Unknown calls are numbered in order of invocation. If this one was invoked too late, so were all further ones.
-    if (call === calls.length || this.at(invokedRank, call) > this.firstReturn()) return false
+    if (call === calls.length || this.at(invokedRank, call) > this.unplaced.firstReturnRank()) return false
 
     const unknownIndex = call - completedCount
-    const isExpired = this.at(deadline, unknownIndex) < this.at(this.latestInvocation, this.depth)
+    const isExpired = this.deadlines?.isExpired(unknownIndex, this.depth) === true
     const isAvailable = !isExpired && !this.placedUnknown.has(unknownIndex)
 
     // Identical unknown calls are interchangeable, so only one order of them is tried: a call waits until its "twin",
@@ -273,7 +268,7 @@ export class Search<Operation, Result, State> {
   private descend(call: number, after: number): void {
     this.place(call, after, byChoice)
     this.phase = 'pure'
-    this.cursor = this.at(this.nextNode, this.head)
+    this.cursor = this.unplaced.first
   }
 
   /** Backtracks to the last call that has an alternative. Returns false if there is none. */
@@ -286,7 +281,7 @@ export class Search<Operation, Result, State> {
       // Resume the phase that had placed this call, at the call after it.
       const isCompleted = call < this.problem.completedCount
       this.phase = isCompleted ? 'completed' : 'unknown'
-      this.cursor = isCompleted ? this.at(this.nextNode, call) : call + 1
+      this.cursor = isCompleted ? this.unplaced.after(call) : call + 1
       return true
     }
     return false
@@ -299,10 +294,7 @@ export class Search<Operation, Result, State> {
     this.statesBefore[this.depth] = this.state
     this.placement[this.depth] = placement
     this.depth++
-    this.latestInvocation[this.depth] = Math.max(
-      this.at(this.latestInvocation, this.depth - 1),
-      this.at(this.problem.invokedRank, call),
-    )
+    this.deadlines?.notePlaced(call, this.depth)
     this.state = after
 
     if (call >= completedCount) {
@@ -311,8 +303,7 @@ export class Search<Operation, Result, State> {
     }
     this.placedCompleted.add(call)
     this.hash ^= this.at(this.zobrist, call)
-    this.unlink(call + completedCount)
-    this.unlink(call)
+    this.unplaced.remove(call)
   }
 
   /** Takes back the last placed call, and returns it. */
@@ -328,55 +319,21 @@ export class Search<Operation, Result, State> {
     }
     this.placedCompleted.delete(call)
     this.hash ^= this.at(this.zobrist, call)
-    this.relink(call)
-    this.relink(call + completedCount)
+    this.unplaced.restore(call)
     return call
   }
 
-  /** Takes a node out of the list. It keeps its own links, so that `relink` can put it back (Knuth's dancing links). */
-  private unlink(node: number): void {
-    const next = this.at(this.nextNode, node)
-    const previous = this.at(this.previousNode, node)
-    this.nextNode[previous] = next
-    this.previousNode[next] = previous
-  }
-
-  private relink(node: number): void {
-    this.nextNode[this.at(this.previousNode, node)] = node
-    this.previousNode[this.at(this.nextNode, node)] = node
-  }
-
-  /** The rank of the first return in the list: a call that was invoked later cannot come next. */
-  private firstReturn(): number {
-    let node = this.at(this.nextNode, this.head)
-    while (node < this.problem.completedCount) node = this.at(this.nextNode, node)
-    return this.at(this.problem.returnedRank, node - this.problem.completedCount)
+  /** Returns the placed unknown calls that matter for telling configurations apart. */
+  private relevantUnknown(): CallSet {
+    return this.deadlines?.placedAndUnexpired(this.depth) ?? this.placedUnknown
   }
 
   /**
-   * Returns the placed unknown calls that still matter for telling configurations apart. Once a call's deadline has
-   * passed, it is unavailable whether it was placed or not.
+   * Whether placing this call would make an unplaced unknown call miss its deadline. Even a pure call then rules
+   * something out, so it is left to the `completed` phase, which also tries alternatives.
    */
-  private relevantUnknown(): CallSet {
-    const { unexpiredUnknown } = this
-    if (unexpiredUnknown === undefined) return this.placedUnknown
-    const { deadline } = this.problem
-    const latestInvocation = this.at(this.latestInvocation, this.depth)
-    for (const [i, rank] of deadline.entries()) {
-      if (this.placedUnknown.has(i) && rank >= latestInvocation) unexpiredUnknown.add(i)
-      else unexpiredUnknown.delete(i)
-    }
-    return unexpiredUnknown
-  }
-
-  /** Whether placing this call would rule out an unplaced unknown call, by passing that call's deadline. */
   private passesDeadline(call: number): boolean {
-    if (this.unexpiredUnknown === undefined) return false
-    const latestInvocation = this.at(this.latestInvocation, this.depth)
-    const invoked = this.at(this.problem.invokedRank, call)
-    return this.problem.deadline.some(
-      (rank, i) => rank >= latestInvocation && rank < invoked && !this.placedUnknown.has(i),
-    )
+    return this.deadlines?.wouldPassAny(call, this.depth) === true
   }
 
   /** Whether the call fits neither this state nor, according to the model's `isPast`, any later one. */
@@ -407,25 +364,4 @@ export class Search<Operation, Result, State> {
     assert(value !== undefined, 'the index must be within bounds')
     return value
   }
-}
-
-/** Links the invocations and returns of the completed calls into a circular list, in rank order. */
-function ringOf({ completedCount, invokedRank, returnedRank }: Problem<unknown, unknown>): {
-  next: Int32Array
-  previous: Int32Array
-} {
-  const head = 2 * completedCount
-  const rank = (node: number): number =>
-    (node < completedCount ? invokedRank[node] : returnedRank[node - completedCount]) ?? 0
-  const nodes = Array.from({ length: head }, (_, node) => node).toSorted((a, b) => rank(a) - rank(b))
-
-  const next = new Int32Array(head + 1)
-  const previous = new Int32Array(head + 1)
-  for (const [i, node] of nodes.entries()) {
-    next[node] = nodes[i + 1] ?? head
-    previous[node] = nodes[i - 1] ?? head
-  }
-  next[head] = nodes[0] ?? head
-  previous[head] = nodes.at(-1) ?? head
-  return { next, previous }
 }

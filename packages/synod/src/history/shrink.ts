@@ -47,40 +47,69 @@ export function shrink<Operation, Result, State>(
 ): Shrunk<Operation, Result, State> | undefined {
   // The starts differ only in their calls of unknown outcome, so the first one has all completed calls.
   let kept = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
-  // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
-  const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
-
-  // Whether the remaining calls have no linearization from any start. A search that runs out of steps refutes nothing.
-  const isRefuted = (steps: number): boolean =>
-    starts.every(({ state, calls }) => {
-      const trialCalls = calls.flatMap((call) => {
-        const replacement = removed.has(call) ? removed.get(call) : call
-        return replacement === undefined ? [] : [replacement]
-      })
-      const bytesBefore = meter.bytes
-      const problem = arrange(prepare(trialCalls), model)
-      const found = new Search(problem, model, meter, state).run(steps)
-      meter.release(meter.bytes - bytesBefore)
-      return found === 'not-linearizable'
-    })
+  const trials = new Trials(starts, model, meter, prepare)
 
   const stepsBefore = meter.steps
-  const isRefutedWithAllCalls = unlessLimitReached(() => isRefuted(Infinity))
+  const isRefutedWithAllCalls = unlessLimitReached(() => trials.isRefuted(Infinity))
   if (isRefutedWithAllCalls !== true) return undefined
   const trialLimit = trialSteps + 3 * (meter.steps - stepsBefore)
 
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
-    for (const call of calls) removed.set(call, isPure(call, model) ? undefined : asOptional(call))
-    const isStillRefuted = isRefuted(trialLimit)
-    if (isStillRefuted) kept = kept.filter((call) => !calls.includes(call))
-    else for (const call of calls) removed.delete(call)
-    return isStillRefuted
+    const areRemoved = trials.tryToRemove(calls, trialLimit)
+    if (areRemoved) kept = kept.filter((call) => !calls.includes(call))
+    return areRemoved
   }
 
   // After every trial, `kept` is a valid result. Reaching a limit only leaves it longer.
   const candidates = kept.filter((call) => !isSameCall(call, blocked))
   unlessLimitReached(() => minimize(candidates, tryWithout))
   return { starts, kept }
+}
+
+/** Searches the calls of the starts again and again, and remembers which of them have been removed. */
+class Trials<Operation, Result, State> {
+  private readonly starts: readonly Start<Operation, Result, State>[]
+  private readonly model: Model<Operation, Result, State>
+  private readonly meter: Meter
+  private readonly prepare: Prepare<Operation, Result>
+  /** What takes the place of each removed call: an optional copy, or nothing for a pure call. */
+  private readonly replacements = new Map<Call<Operation, Result>, readonly Call<Operation, Result>[]>()
+
+  constructor(
+    starts: readonly Start<Operation, Result, State>[],
+    model: Model<Operation, Result, State>,
+    meter: Meter,
+    prepare: Prepare<Operation, Result>,
+  ) {
+    this.starts = starts
+    this.model = model
+    this.meter = meter
+    this.prepare = prepare
+  }
+
+  /** Removes these calls and returns true if the rest is still refuted. Otherwise it puts them back. */
+  tryToRemove(calls: readonly Call<Operation, Result>[], steps: number): boolean {
+    for (const call of calls) this.replacements.set(call, isPure(call, this.model) ? [] : [asOptional(call)])
+    if (this.isRefuted(steps)) return true
+
+    for (const call of calls) this.replacements.delete(call)
+    return false
+  }
+
+  /**
+   * Whether the remaining calls have no linearization from any start. A search that runs out of steps refutes nothing.
+   */
+  isRefuted(steps: number): boolean {
+    const { model, meter, prepare } = this
+    return this.starts.every(({ state, calls }) => {
+      const remaining = calls.flatMap((call) => this.replacements.get(call) ?? [call])
+      const bytesBefore = meter.bytes
+      const problem = arrange(prepare(remaining), model)
+      const found = new Search(problem, model, meter, state).run(steps)
+      meter.release(meter.bytes - bytesBefore)
+      return found === 'not-linearizable'
+    })
+  }
 }
 
 /** Returns the result of `work`, or undefined if it has reached a limit on steps, time or memory. */

@@ -30,6 +30,8 @@ const initialSlots = 64
 
 /** Stands for the next state's ID if a call's result is impossible. */
 const impossible = -1
+/** What `TransitionCache.get` returns for a transition that it does not have. */
+const notCached = -2
 
 /**
  * Gives each of a model's states a small integer ID for a linearizability search, and caches the transitions between
@@ -51,18 +53,14 @@ export class States<Operation, Result, State> {
   private readonly hashes: number[] = []
   /** Finds a state by its encoding. Each slot is one integer: the state's ID plus 1. */
   private stateTable = new Int32Array(initialSlots)
-  /**
-   * Finds a transition by its state and call class. Each slot is three consecutive integers: the state's ID plus 1, the
-   * call class, and the ID of the next state or -1. A slot's _offset_ is the index of its first integer.
-   */
-  private transitionTable = new Int32Array(transitionWidth * initialSlots)
-  private transitionCount = 0
+  private readonly transitions: TransitionCache
 
   constructor(model: Model<Operation, Result, State>, problem: Problem<Operation, Result>, meter: Meter) {
     this.model = model
     this.problem = problem
     this.meter = meter
-    meter.take(this.stateTable.byteLength + this.transitionTable.byteLength)
+    this.transitions = new TransitionCache(meter)
+    meter.take(this.stateTable.byteLength + this.transitions.byteLength)
   }
 
   /**
@@ -96,12 +94,8 @@ export class States<Operation, Result, State> {
 
   /** Returns the ID of the state after a call of this class, or -1 if the call's result is impossible in this state. */
   next(stateId: number, callClass: number): number {
-    let offset = this.firstOffset(stateId, callClass)
-    while (this.transitionTable[offset] !== 0) {
-      if (this.transitionTable[offset] === stateId + 1 && this.transitionTable[offset + 1] === callClass)
-        return this.transitionTable[offset + 2] ?? impossible
-      offset = this.offsetAfter(offset)
-    }
+    const cached = this.transitions.get(stateId, callClass)
+    if (cached !== notCached) return cached
 
     // The transition is not cached, so the model has to run. That may be slow, so the time limit is checked first.
     this.meter.readClock()
@@ -109,15 +103,7 @@ export class States<Operation, Result, State> {
     const before = this.value(stateId)
     const after = this.model.step(before, operation, result)
     const nextId = this.idAfter(after, before, stateId)
-
-    // Cache the transition in the empty slot at which the lookup has ended.
-    this.transitionTable[offset] = stateId + 1
-    this.transitionTable[offset + 1] = callClass
-    this.transitionTable[offset + 2] = nextId
-    this.transitionCount++
-
-    const isOverHalfFull = 2 * transitionWidth * this.transitionCount > this.transitionTable.length
-    if (isOverHalfFull) this.growTransitionTable()
+    this.transitions.add(stateId, callClass, nextId)
     return nextId
   }
 
@@ -139,20 +125,6 @@ export class States<Operation, Result, State> {
     return this.values.length - 1
   }
 
-  /** Returns the offset in `transitionTable` at which the lookup for this state and call class begins. */
-  private firstOffset(stateId: number, callClass: number): number {
-    const slotCount = this.transitionTable.length / transitionWidth
-    // Multiplying by a large odd constant spreads the small state IDs over all 32 bits.
-    const hash = mix(Math.imul(stateId, 0x9e3779b1) ^ callClass)
-    return transitionWidth * (hash & (slotCount - 1))
-  }
-
-  /** Returns the offset of the following slot in `transitionTable`. The first slot follows the last. */
-  private offsetAfter(offset: number): number {
-    const following = offset + transitionWidth
-    return following === this.transitionTable.length ? 0 : following
-  }
-
   private growStateTable(): void {
     const length = 2 * this.stateTable.length
     this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
@@ -165,19 +137,81 @@ export class States<Operation, Result, State> {
     this.meter.release(this.stateTable.byteLength)
     this.stateTable = larger
   }
+}
 
-  private growTransitionTable(): void {
-    const old = this.transitionTable
+/** A hash table from a state and a call class to the next state. It works like the table of states above. */
+class TransitionCache {
+  private readonly meter: Meter
+  /**
+   * Each slot is three consecutive integers: the state's ID plus 1, the call class, and the ID of the next state or
+   * `impossible`. A slot's _offset_ is the index of its first integer.
+   */
+  private table = new Int32Array(transitionWidth * initialSlots)
+  private count = 0
+
+  /** The caller charges the initial `byteLength` to the meter. The cache charges only its growth. */
+  constructor(meter: Meter) {
+    this.meter = meter
+  }
+
+  get byteLength(): number {
+    return this.table.byteLength
+  }
+
+  /** Returns the ID of the next state, `impossible`, or `notCached`. */
+  get(stateId: number, callClass: number): number {
+    let offset = this.firstOffset(stateId, callClass)
+    while (this.table[offset] !== 0) {
+      if (this.table[offset] === stateId + 1 && this.table[offset + 1] === callClass)
+        return this.table[offset + 2] ?? impossible
+      offset = this.offsetAfter(offset)
+    }
+    return notCached
+  }
+
+  /** Adds a transition that is not cached yet. */
+  add(stateId: number, callClass: number, nextId: number): void {
+    const offset = this.emptyOffsetFor(stateId, callClass)
+    this.table[offset] = stateId + 1
+    this.table[offset + 1] = callClass
+    this.table[offset + 2] = nextId
+    this.count++
+
+    const isOverHalfFull = 2 * transitionWidth * this.count > this.table.length
+    if (isOverHalfFull) this.grow()
+  }
+
+  private emptyOffsetFor(stateId: number, callClass: number): number {
+    let offset = this.firstOffset(stateId, callClass)
+    while (this.table[offset] !== 0) offset = this.offsetAfter(offset)
+    return offset
+  }
+
+  /** Returns the offset at which the lookup for this state and call class begins. */
+  private firstOffset(stateId: number, callClass: number): number {
+    const slotCount = this.table.length / transitionWidth
+    // Multiplying by a large odd constant spreads the small state IDs over all 32 bits.
+    const hash = mix(Math.imul(stateId, 0x9e3779b1) ^ callClass)
+    return transitionWidth * (hash & (slotCount - 1))
+  }
+
+  /** Returns the offset of the following slot. The first slot follows the last. */
+  private offsetAfter(offset: number): number {
+    const following = offset + transitionWidth
+    return following === this.table.length ? 0 : following
+  }
+
+  private grow(): void {
+    const old = this.table
     this.meter.take(2 * old.byteLength)
-    this.transitionTable = new Int32Array(2 * old.length)
+    this.table = new Int32Array(2 * old.length)
     for (let oldOffset = 0; oldOffset < old.length; oldOffset += transitionWidth) {
       const stateIdPlusOne = old[oldOffset] ?? 0
       if (stateIdPlusOne === 0) continue
 
       const callClass = old[oldOffset + 1] ?? 0
-      let offset = this.firstOffset(stateIdPlusOne - 1, callClass)
-      while (this.transitionTable[offset] !== 0) offset = this.offsetAfter(offset)
-      this.transitionTable.set(old.subarray(oldOffset, oldOffset + transitionWidth), offset)
+      const offset = this.emptyOffsetFor(stateIdPlusOne - 1, callClass)
+      this.table.set(old.subarray(oldOffset, oldOffset + transitionWidth), offset)
     }
     this.meter.release(old.byteLength)
   }

@@ -1,14 +1,7 @@
-import { assert, present } from '../core/index.ts'
 import type { CallSet } from './call-set.ts'
-import { LimitReached } from './limits.ts'
 import type { Meter } from './limits.ts'
 import { mix } from './states.ts'
-
-/** The usual length of a chunk, in 32-bit words. */
-const chunkWords = 1 << 16
-
-/** The length that the first chunk begins with, because most histories need little of it. */
-const firstChunkWords = 512
+import { WordArena } from './word-arena.ts'
 
 // The offsets of an entry's fields. See the layout below.
 const stateField = 1
@@ -26,23 +19,23 @@ const entryHeaderWords = 4
  * an earlier one had the same state and completed calls, and only a subset of its unknown calls.
  *
  * A hash table points to one _entry_ for each pair of a state and completed calls. Each entry has a linked list of the
- * _sets_ of unknown calls that it was reached with. Both are stored in chunks of integers, and an _address_ is the
- * chunk's index times `chunkLength`, plus the offset in that chunk.
+ * _sets_ of unknown calls that it was reached with. Both are stored as 32-bit words in an arena, and refer to each
+ * other by their addresses there.
  *
  * ```text
  * offset  0                                1      2            3           4…
  * entry:  address of the first set, or -1  state  CallSet.low  word count  the mixed words of the completed calls
  * set:    address of the next set, or -1   all words of the unknown calls…
  * ```
+ *
+ * A `CallSet` is a bit set. Calls are placed roughly in order, so its words typically look like `full, full, mixed,
+ * mixed, empty`. An entry stores only the _mixed_ words, from the index `low` to `high`, which here are 2 and 3.
  */
 export class Visited {
   private readonly meter: Meter
   /** The length of a set of unknown calls, in words. It is 0 if the history has no such calls. */
   private readonly unknownWords: number
-  private readonly chunks: Int32Array[] = []
-  private readonly chunkLength: number
-  /** The number of words that are in use in the last chunk. */
-  private used: number
+  private readonly arena: WordArena
   /** The hash table, with linear probing. Each slot is two integers: a hash, and an address plus 1, or 0 if empty. */
   private slots = new Int32Array(2 * 256)
   private count = 0
@@ -50,13 +43,8 @@ export class Visited {
   constructor(completedWords: number, unknownWords: number, meter: Meter) {
     this.meter = meter
     this.unknownWords = unknownWords
-    // The length is a power of two, so that a bit mask extracts an address's offset. A chunk must hold any entry or
-    // set, and 8 words are enough for the headers.
-    let length = chunkWords
-    while (length < completedWords + unknownWords + 8) length *= 2
-    this.chunkLength = length
-    // There is no chunk yet. Counting it as full makes the first allocation create one.
-    this.used = length
+    // This is enough for any entry or set, because their headers take less than 8 words.
+    this.arena = new WordArena(completedWords + unknownWords + 8, meter)
     meter.take(this.slots.byteLength)
   }
 
@@ -88,8 +76,8 @@ export class Visited {
 
   /** Whether the entry at `address` has this state and these completed calls. */
   private isEntry(address: number, { words, low, high }: CallSet, state: number): boolean {
-    const chunk = this.chunkOf(address)
-    const offset = address & (this.chunkLength - 1)
+    const chunk = this.arena.chunkOf(address)
+    const offset = this.arena.offsetOf(address)
     const length = Math.max(0, high - low + 1)
     if (chunk[offset + stateField] !== state) return false
     if (chunk[offset + lowField] !== low || chunk[offset + wordCountField] !== length) return false
@@ -102,12 +90,12 @@ export class Visited {
     // Without unknown calls, the entry is the whole configuration, which was therefore visited.
     if (this.unknownWords === 0) return false
 
-    const entryChunk = this.chunkOf(address)
-    const entryOffset = address & (this.chunkLength - 1)
+    const entryChunk = this.arena.chunkOf(address)
+    const entryOffset = this.arena.offsetOf(address)
     let setAddress = entryChunk[entryOffset] ?? -1
     while (setAddress >= 0) {
-      const chunk = this.chunkOf(setAddress)
-      const offset = setAddress & (this.chunkLength - 1)
+      const chunk = this.arena.chunkOf(setAddress)
+      const offset = this.arena.offsetOf(setAddress)
       if (this.isSubset(chunk, offset, unknown)) return false
       setAddress = chunk[offset] ?? -1
     }
@@ -128,9 +116,9 @@ export class Visited {
   private appendEntry({ words, low, high }: CallSet, unknown: CallSet, state: number): number {
     const set = this.unknownWords === 0 ? -1 : this.appendSet(unknown, -1)
     const length = Math.max(0, high - low + 1)
-    const address = this.allocate(entryHeaderWords + length)
-    const chunk = this.chunkOf(address)
-    const offset = address & (this.chunkLength - 1)
+    const address = this.arena.allocate(entryHeaderWords + length)
+    const chunk = this.arena.chunkOf(address)
+    const offset = this.arena.offsetOf(address)
     chunk[offset] = set
     chunk[offset + stateField] = state
     chunk[offset + lowField] = low
@@ -141,48 +129,12 @@ export class Visited {
 
   /** Stores a set that links to the set at the address `next`, and returns its own address. */
   private appendSet(unknown: CallSet, next: number): number {
-    const address = this.allocate(1 + this.unknownWords)
-    const chunk = this.chunkOf(address)
-    const offset = address & (this.chunkLength - 1)
+    const address = this.arena.allocate(1 + this.unknownWords)
+    const chunk = this.arena.chunkOf(address)
+    const offset = this.arena.offsetOf(address)
     chunk[offset] = next
     chunk.set(unknown.words, offset + 1)
     return address
-  }
-
-  /** Reserves consecutive words in one chunk, and returns their address. */
-  private allocate(words: number): number {
-    assert(words <= this.chunkLength, 'an entry must fit into a chunk')
-    if (this.used + words > this.chunkLength) {
-      // Addresses are stored as signed 32-bit integers.
-      if ((this.chunks.length + 1) * this.chunkLength > 0x7fff_ffff) throw new LimitReached('memory')
-      const length = this.chunks.length === 0 ? Math.min(this.chunkLength, firstChunkWords) : this.chunkLength
-      this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
-      this.chunks.push(new Int32Array(length))
-      this.used = 0
-    }
-
-    const address = (this.chunks.length - 1) * this.chunkLength + this.used
-    this.used += words
-    if (this.chunks.length === 1) this.growFirstChunk()
-    return address
-  }
-
-  /** Enlarges the first chunk, which began small, if it no longer holds the words in use. */
-  private growFirstChunk(): void {
-    const first = present(this.chunks[0], 'the first chunk must exist')
-    if (this.used <= first.length) return
-
-    let { length } = first
-    while (length < this.used) length *= 2
-    this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
-    const larger = new Int32Array(length)
-    larger.set(first)
-    this.chunks[0] = larger
-    this.meter.release(first.byteLength)
-  }
-
-  private chunkOf(address: number): Int32Array {
-    return present(this.chunks[Math.floor(address / this.chunkLength)], 'a position must be inside a chunk')
   }
 
   private growTable(): void {

@@ -41,24 +41,36 @@ export function findStarts<Operation, Result, State>(
     const canBeginWindow = isLast && checker.isQuiescent && time < blocked.returned
     if (!canBeginWindow) continue
 
-    const { current, search } = checker
-    if (current.all.length > startsMax) continue
-
-    // Each way to linearize the calls so far (each configuration) becomes a start.
-    const later = prefix.filter(({ invoked }) => invoked > time)
-    starts = current.all.map((configuration) => {
-      // These unknown calls have taken effect in it, by their index in `prefix`. The others may still do so later.
-      const { placedUnknown } = configuration
-      const value = search.stateOf(configuration)
-      // For a nondeterministic model, the checker tracks single states, but `model` expects a list of possible states.
-      const state = (model.nondeterministic === undefined ? value : [value]) as State
-      const unusedUnknown = prefix.filter(
-        ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !placedUnknown.includes(i),
-      )
-      return { state, text: textOf(state, model), calls: [...unusedUnknown, ...later] }
-    })
+    if (checker.current.all.length <= startsMax) starts = startsAt(time, checker, prefix, model)
   }
   return { starts, possible: checker.search.describe(checker.beforeLastOutcome) }
+}
+
+/**
+ * Returns one start for each way to linearize the calls up to `time` (each _configuration_ of the checker).
+ *
+ * For example, `write 1` has completed, and then `write 2` has timed out. If that write has taken effect in a
+ * configuration, its start has the state 2. Otherwise the start has the state 1, and `write 2` is among its calls.
+ */
+function startsAt<Operation, Result, State>(
+  time: number,
+  { current, search }: PartChecker<Operation, Result>,
+  prefix: readonly Call<Operation, Result>[],
+  model: Model<Operation, Result, State>,
+): Start<Operation, Result, State>[] {
+  const later = prefix.filter(({ invoked }) => invoked > time)
+  return current.all.map((configuration) => {
+    // For a nondeterministic model, the checker tracks single states, but `model` expects a list of possible states.
+    const value = search.stateOf(configuration)
+    const state = (model.nondeterministic === undefined ? value : [value]) as State
+
+    // `placedUnknown` lists the unknown calls that have taken effect, by their index in `prefix`.
+    const { placedUnknown } = configuration
+    const unusedUnknown = prefix.filter(
+      ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !placedUnknown.includes(i),
+    )
+    return { state, text: textOf(state, model), calls: [...unusedUnknown, ...later] }
+  })
 }
 
 export function initialStart<Operation, Result, State>(

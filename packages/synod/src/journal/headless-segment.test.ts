@@ -7,6 +7,9 @@ import { segmentFileName, type Journal } from './index.ts'
 // Each of the journal's files (its _segments_) begins with a _head_, and ends with a copy of it. If both are damaged,
 // recovery still reads the records. Only the head's _checkpoint_ is lost: the state from which the records continue.
 //
+// `journal.cut(index)` _releases_ the segments that a log compacted up to `index` does not need, and their files are
+// then reused. A segment's `index` is the last log index when it began, so cutting there makes it the first segment.
+//
 // The records are numbers, on a virtual disk. `bench.opened()` is a full startup, `bench.scan()` only reads, and
 // `bench.run()` completes pending disk operations. `values` lists the numbers found, with 'hole' for each loss.
 
@@ -71,8 +74,7 @@ describe('a later segment with both heads damaged', () => {
     const { journal } = bench.opened()
     write(bench, journal, last + 1, last + 300)
 
-    // `cut(index)` releases the segments that a log compacted up to `index` does not need. A segment's `index` is the
-    // last log index when it began. So this cut would normally make the second segment the first.
+    // A cut just before the third segment would normally make the second segment the first.
     const third = present(journal.segments.inUse[2], 'there are three segments')
     journal.cut(third.index - 1)
     bench.run()
@@ -94,8 +96,8 @@ describe('a later segment with both heads damaged', () => {
     const { journal } = bench.opened()
     last = writeUntil(bench, journal, { segments: 3, after: last })
 
-    // Release segments 1 and 2, and begin segment 4. That reuses the file of segment 1, so the damaged file of
-    // segment 2 is now the oldest on the disk.
+    // Release segments 1 and 2, and write until two segments are in use again: 3 and 4. That reuses the file of
+    // segment 1, so the damaged file of segment 2 is now the oldest on the disk.
     journal.cut(present(journal.segments.inUse[2], 'there are three segments').index)
     bench.run()
     last = writeUntil(bench, journal, { segments: 2, after: last })

@@ -69,6 +69,19 @@ const spareWritersMax = 4
  * A member's write-ahead log, stored in segment files of fixed size (format.ts). The member calls `open` and `begin` at
  * startup. It then calls `append` for each record, `flush` once per tick, and `cut` after a compaction.
  *
+ * Records become durable in batches:
+ *
+ *     append(a), append(b)
+ *     flush()                  writes a and b, and starts a sync
+ *     append(c), flush()       c waits, because that sync is in progress
+ *     the sync completes       reports `durable(2)`, writes c, and starts the next sync
+ *
+ * A startup repairs the files in three stages:
+ *
+ * 1. `open` only reads, and plans the repairs.
+ * 2. `begin` writes again what may not be synced, overwrites bad blocks in unused files, and appends a checkpoint.
+ * 3. Once that checkpoint is durable, `onFlushSynced` overwrites the bad blocks in the segments in use.
+ *
  * These terms are used below:
  *
  * - A _record_ is one item that the consensus engine appends, such as a vote or some log entries.

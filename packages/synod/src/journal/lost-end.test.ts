@@ -7,10 +7,11 @@ import { segmentFileName } from './segments.ts'
 // Goal: a journal whose newest file is short or missing never looks like one that simply ends there. Method: write
 // numbered records, truncate a file, and scan again.
 //
-// A `Bench` is a virtual disk for a journal whose files, the _segments_, have 16 KiB. `formatted()` creates an empty
-// journal, and `opened()` opens it for writing, as a member's start does. `scan()` reads it, and names the short or
-// missing file in `lostEnd`. `values` lists the numbers that a scan has found, with 'hole' for each loss.
-// `write(bench, journal, first, last, bytes)` appends the records with those numbers.
+// The journal's files (its _segments_) have 16 KiB. Each begins with a _head_ of 4 KiB, and ends with a copy of it.
+//
+// A `Bench` is a virtual disk, whose `truncate` removes the file if the length is undefined. `opened()` is a full
+// startup. `scan()` only reads, and names the short or missing file in `lostEnd`. `values` lists the numbers found,
+// with 'hole' for each loss. `write(bench, journal, first, last, bytes)` appends the records with those numbers.
 
 const count = 20
 /** With this size, the records fill the first segment, and part of the second. */

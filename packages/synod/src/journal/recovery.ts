@@ -33,6 +33,15 @@ import { segmentFileName } from './segments.ts'
 // - Before the tail, it is corruption (Alagappan et al., FAST'18). It is reported as a _hole_, the later records are
 //   still read, and the peers repair the loss.
 //
+// For example, with records of 100 bytes:
+//
+//     position            0     100       200   300
+//     record              A     damaged   C     damaged
+//     says synced up to   0     ?         200   ?
+//
+// C proves that the journal was synced up to 200, so the tail begins there. The damage at 100 is before the tail, and
+// becomes a hole. The damage at 300 is in the tail, so the journal is cut off at 300.
+//
 // A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is the
 // end of a journal whose newest file is cut off or missing.
 
@@ -265,10 +274,10 @@ function reconstructHead(
   // 9,000, then every position in this file is its offset plus 41,000. That difference is `origin`.
   const origin = first.position - at
 
-  // Normally the segment starts at `previousEnd`, which makes the length `previousEnd - origin`. But `previousEnd` is
-  // too high if discarded records were still readable after the previous segment's real end. So two more facts are
-  // used: the head ends no later than the record that was found, and its length is a positive multiple of
-  // `headAlignment`.
+  // Normally the segment starts at `previousEnd`. If that is 45,096 in the example, the head's length is 45,096 -
+  // 41,000 = 4,096. But `previousEnd` is too high if discarded records were still readable after the previous segment's
+  // real end. So two more facts are used: the head ends no later than the record that was found, and its length is a
+  // positive multiple of `headAlignment`.
   const lengthMax = Math.min(previousEnd - origin, at)
   const length = Math.max(headAlignment, Math.floor(lengthMax / headAlignment) * headAlignment)
   return { ...replacement, start: origin + length, length }

@@ -47,6 +47,14 @@ export interface SegmentsDependencies {
  * 2. It is _in use_, from the call of `advance` that begins its segment.
  * 3. It is _released_, by `cut`. It then waits to be prepared again, or is removed if there are too many files.
  *
+ * For example, with each file given by the ID in its name:
+ *
+ *                                  released   in use   prepared
+ *     at first                                1 2 3    4
+ *     `cut` releases two segments  1 2        3        4
+ *     `advance` begins segment 4   1 2        3 4
+ *     `maintain` renames 1 to 5    2          3 4      5
+ *
  * Only one rename or removal is in progress at a time, and each is durable before the next begins. The oldest segment
  * therefore always disappears first, and a power loss never leaves a gap that looks like corruption.
  */
@@ -230,7 +238,12 @@ export class Segments {
     this.maintain()
   }
 
-  /** Prepares the next segment's file, or else removes a surplus file. Call it again after a lack of space. */
+  /**
+   * Prepares the next segment's file, or else removes a surplus file. Call it again after a lack of space.
+   *
+   * It starts one task at a time. A successful task ends in `onPrepared` or `onRemoved`, which call this method again,
+   * until nothing is left to do.
+   */
   maintain(): void {
     if (this.isMaintaining || this.halted) return
 

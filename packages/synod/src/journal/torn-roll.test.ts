@@ -39,6 +39,17 @@ describe('a segment that was torn while it was started', () => {
   })
 })
 
+/** Makes a file durable with a sync of the test's own. The journal's sync stays pending, among `bench.steps`. */
+function syncBehindJournalsBack(bench: Bench, file: string): void {
+  bench.disk.sync(file, () => undefined)
+  const completeOwnSync = present(bench.steps.at(-1), 'the sync is pending')
+  completeOwnSync()
+}
+
+// The files end up like this, and the torn record must not look like damage between the other two:
+//
+//     segment 1:  | head | ... | last record | torn record | copy of the head |
+//     segment 2:  | head | checkpoint of the startup | ...
 describe('a tail that was truncated where the next segment starts', () => {
   it('is not reported as a hole at later starts', () => {
     // Nearly fill the first segment.
@@ -57,13 +68,11 @@ describe('a tail that was truncated where the next segment starts', () => {
       write(bench, journal, last, last, commandBytes)
     }
 
-    // Get one more record onto the disk without the journal's knowledge: start a second sync, and complete only that.
+    // Get one more record onto the disk, although the journal never learns that it is synced.
     const recordOffset = offset()
     journal.append({ value: last + 1, command: command(20, last + 1) })
     journal.flush()
-    bench.disk.sync(segmentFileName(1), () => undefined)
-    const completeSecondSync = present(bench.steps.at(-1), 'the sync is pending')
-    completeSecondSync()
+    syncBehindJournalsBack(bench, segmentFileName(1))
     bench.powerCut()
 
     // Tear the record after its header, which has 40 bytes.

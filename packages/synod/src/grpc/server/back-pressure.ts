@@ -1,8 +1,7 @@
 import type { Connection } from '../http2/connection.ts'
-import { ErrorCode } from '../http2/frames.ts'
 import { Code } from '../status.ts'
 import type { Call } from './call.ts'
-import { needsReservation, type MemoryAccount, type MemoryClaim } from './memory-budget.ts'
+import type { MemoryAccount, MemoryClaim } from './memory-budget.ts'
 import type { Head, RequestHead } from './request.ts'
 import type { ServerContext } from './server-context.ts'
 import type { StreamCall } from './stream-call.ts'
@@ -14,7 +13,7 @@ export type AnyCall = Call | StreamCall
 export type CallConnection = Connection<AnyCall, Head>
 
 /** Ends the calls that exceed a limit. */
-interface CallAborter {
+export interface CallAborter {
   abort(call: StreamCall, code: number, message: string): void
   resetCall(call: AnyCall, code: number): void
 }
@@ -23,27 +22,22 @@ interface CallAborter {
 const streamsShare = 7 / 8
 
 /**
- * Bounds the memory that one client can occupy. Each server connection has an instance, which is told whenever the
- * memory of a call changes. A slow client is only delayed. Its calls are ended if it exceeds a hard limit, or if it
- * stalls while other calls need its memory.
- *
- * Three things take memory. Each is counted both for this connection and, in `shared`, for the whole server.
+ * Bounds the memory that one connection's incoming calls can occupy. (`ResponseBacklog` does that for its responses.)
+ * Two things take memory. Each is counted both for this connection and, in `shared`, for the whole server.
  *
  * | Memory | Limit | What happens above the limit |
  * |---|---|---|
  * | Open calls | `openCallBytesMax` | New calls are refused. |
  * | Partial requests | `partialBytesMax` | The call that has just grown is ended. |
- * | Queued responses | `unsentBytesMax` | Complete requests are deferred instead of run. |
- * | Queued responses | `unreadBytesMax`, which is far higher | The stream or the connection is ended. |
  *
- * A request is _partial_ until it has arrived completely and is handled. A response is _queued_ while it cannot be sent
- * because the client is not reading fast enough. A limit with `InAll` in its name is for all connections together.
+ * A request is _partial_ until it has arrived completely and is handled. A limit with `InAll` in its name is for all
+ * connections together.
  *
- * In addition, a large message must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
+ * In addition, a large request must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
  * call does that through a _claim_, which also lets the budget see whether the call has stalled, and abort it.
  *
- * For the metrics, `countLimitHit` counts each such event. Its label 'unsent_answers' stands for any call that has to
- * wait, and the other labels for a call or a connection that is ended.
+ * For the metrics, `countLimitHit` counts each such event. Despite its name, the label 'unsent_answers' stands for any
+ * call that has to wait.
  */
 export class BackPressure {
   private readonly connection: CallConnection
@@ -54,14 +48,12 @@ export class BackPressure {
   private partialBytes = 0
   /** The estimated memory of the open calls' objects and headers, without their messages. */
   private openCallBytes = 0
-  /** Requests that wait until the client has read responses, the oldest first. */
-  private deferredCalls: Call[] = []
 
-  constructor(connection: CallConnection, shared: ServerContext, calls: CallAborter) {
+  constructor(connection: CallConnection, shared: ServerContext, calls: CallAborter, account: MemoryAccount) {
     this.connection = connection
     this.shared = shared
     this.calls = calls
-    this.account = shared.budget.account()
+    this.account = account
   }
 
   // Open calls
@@ -157,120 +149,6 @@ export class BackPressure {
     if (call.isStreaming) this.calls.abort(call, Code.resourceExhausted, message)
     else call.fail(Code.resourceExhausted, message)
     return true
-  }
-
-  // Deferred requests
-
-  /** Whether another request may run now. If not, the client must first read some of its responses. */
-  get mayRunRequest(): boolean {
-    const { output, sender } = this.connection
-    // Count what was written in this tick, and the unary responses that are still queued.
-    return output.tickBytes + sender.unaryResponseBytes < this.shared.limits.unsentBytesMax
-  }
-
-  /** Defers the request until the client has read its responses. */
-  defer(call: Call): void {
-    // The limit is counted as hit once for each series of deferred requests.
-    if (this.deferredCalls.length === 0) this.connection.countLimitHit('unsent_answers')
-    this.deferredCalls.push(call)
-  }
-
-  /** Whether a deferred request could run now. */
-  get canRunDeferred(): boolean {
-    return this.deferredCalls.length > 0 && this.mayRunRequest
-  }
-
-  /** Takes the oldest deferred request that is still open. Returns undefined if there is none, or none may run yet. */
-  takeDeferred(): Call | undefined {
-    while (this.canRunDeferred) {
-      const call = this.deferredCalls.shift()
-      if (call !== undefined && !call.isOver && !call.isAnswered) return call
-    }
-    return undefined
-  }
-
-  dropDeferred(): void {
-    this.deferredCalls = []
-  }
-
-  // Queued responses
-
-  /**
-   * Creates the claim on the memory budget for a call's response or outgoing messages. The budget aborts it if the
-   * client stops reading.
-   */
-  claimResponse(call: AnyCall): MemoryClaim {
-    return this.account.claim({
-      get movedBytes() {
-        return call.sentBytes
-      },
-      get waitsForClient() {
-        return call.unsentBytes > 0
-      },
-      delayed: () => this.connection.countLimitHit('unsent_answers'),
-      abort: () => this.dropUnread(call),
-    })
-  }
-
-  /** Ends one call whose client does not read. The other calls of the connection continue. */
-  private dropUnread(call: AnyCall): void {
-    if (call.isOver) return
-    this.connection.countLimitHit('unread_answers')
-    if (call.isStreaming)
-      this.calls.abort(call, Code.resourceExhausted, 'too many messages are waiting for this client to read them')
-    else this.calls.resetCall(call, Code.resourceExhausted)
-  }
-
-  /**
-   * Charges a response's actual size to the memory budget. Returns true if the response may be sent, and false if the
-   * budget has aborted the call. A response whose handler has never asked for a reservation is not charged.
-   */
-  holdResponse(call: Call, bytes: number): boolean {
-    if (call.responseClaim === undefined) return true
-    // The budget already limits a large response. `pacedBy` tells the sender to leave it out of the queued bytes.
-    if (needsReservation(bytes)) call.pacedBy = 'budget'
-    return call.responseClaim.holdResponse(bytes)
-  }
-
-  /** Enforces the limits on unread bytes after a unary response was sent or queued, and schedules a flush. */
-  afterUnaryResponse(): void {
-    if (this.connection.sender.unaryResponseBytes > this.shared.limits.unreadBytesMax) {
-      this.closeForUnreadResponses()
-      return
-    }
-    this.enforceTotalUnreadLimit()
-    this.connection.scheduleFlush()
-  }
-
-  /**
-   * Enforces the limits on unread bytes after a stream's message, or a part of a streamed HTTP response, and schedules
-   * a flush. Exceeding the connection's limit ends only this call, and not the connection.
-   */
-  afterStreamOutput(call: AnyCall): void {
-    if (this.connection.sender.queuedBytes > this.shared.limits.unreadBytesMax) this.dropUnread(call)
-    this.enforceTotalUnreadLimit()
-    this.connection.scheduleFlush()
-  }
-
-  /** If all clients together have too many unread bytes, the server closes the connections with the most. */
-  private enforceTotalUnreadLimit(): void {
-    if (this.shared.counts.queuedBytes > this.shared.limits.unreadBytesInAllMax) this.shared.closeLargestBacklogs()
-  }
-
-  /** Closes the connection because its unread responses use more than their share of memory. */
-  closeForUnreadResponses(): void {
-    this.connection.countLimitHit('unread_answers')
-    this.connection.end(ErrorCode.enhanceYourCalm, 'too many responses are waiting for this client to read them')
-  }
-
-  /**
-   * Whether the writer of a streamed HTTP response must wait before it writes more. Normally it may be ahead of the
-   * client by `streamUnsentBytesMax`. On a congested connection, it waits until all of its bytes have been sent.
-   */
-  isBacklogged({ unsentBytes }: Call): boolean {
-    const { streamUnsentBytesMax, unsentBytesMax } = this.shared.limits
-    const isConnectionCongested = this.connection.sender.queuedBytes > unsentBytesMax
-    return unsentBytes > (isConnectionCongested ? 0 : streamUnsentBytesMax)
   }
 
   private countOpenCallBytes(callBytes: number): void {

@@ -1,15 +1,16 @@
 import { isInstance } from '../../core/index.ts'
 import { secondsSince } from '../counters.ts'
-import { ErrorCode, Flag, FrameType } from '../http2/frames.ts'
+import { ErrorCode } from '../http2/frames.ts'
 import type { MessageFault } from '../messages.ts'
-import { Code, encodeMessage } from '../status.ts'
+import { Code } from '../status.ts'
 import { addressOf, certificateNameOf } from './address.ts'
 import { Answers, type Trailers } from './answers.ts'
 import { BackPressure, type AnyCall, type CallConnection } from './back-pressure.ts'
 import type { Call, CallOwner } from './call.ts'
 import type { MemoryClaim } from './memory-budget.ts'
-import type { PageRequestOwner } from './page-request.ts'
-import type { Refusal, RequestHead } from './request.ts'
+import { PageWriter } from './page-writer.ts'
+import type { RequestHead } from './request.ts'
+import { ResponseBacklog } from './response-backlog.ts'
 import type { ServerContext } from './server-context.ts'
 import type { StreamCall, StreamCallOwner } from './stream-call.ts'
 
@@ -20,7 +21,8 @@ import type { StreamCall, StreamCallOwner } from './stream-call.ts'
  *
  * - `CallOwner` for a unary gRPC call, which has one response message.
  * - `StreamCallOwner` for a streaming gRPC call, which has any number of them.
- * - `PageRequestOwner` for a plain HTTP request, which is called a "page".
+ *
+ * A plain HTTP request, which is called a "page", is counted and ended here too, but `pageWriter` writes its response.
  *
  * A gRPC response consists of headers, messages, and trailers with the status. Its HTTP status is 200 even for an
  * error. Each response is reported to `connection.countResponse`. The connection limits the rate of the client's
@@ -35,11 +37,14 @@ import type { StreamCall, StreamCallOwner } from './stream-call.ts'
  *
  * All of them lead to `close`, which removes the call. If the connection is lost, `cancelAll` does that instead.
  */
-export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
+export class OpenCalls implements CallOwner, StreamCallOwner {
   readonly peer: string
   readonly certificateName: string | undefined
-  /** Limits the memory that this connection's calls take. */
+  /** Limits the memory of this connection's open calls and their requests. */
   readonly pressure: BackPressure
+  /** Limits the memory of the responses that the client has yet to read. */
+  readonly backlog: ResponseBacklog
+  readonly pageWriter: PageWriter
   private readonly connection: CallConnection
   private readonly shared: ServerContext
   private readonly onIdle: () => void
@@ -62,7 +67,11 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     this.peer = addressOf(connection.socket)
     this.certificateName = certificateNameOf(connection.socket)
     this.headerWriter = new Answers(connection.sender, connection.encoder)
-    this.pressure = new BackPressure(connection, shared, this)
+
+    const account = shared.budget.account()
+    this.pressure = new BackPressure(connection, shared, this, account)
+    this.backlog = new ResponseBacklog(connection, shared, this, account)
+    this.pageWriter = new PageWriter(connection, this.headerWriter, this.backlog, (call) => this.responseWritten(call))
   }
 
   /**
@@ -110,14 +119,14 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   /** Sends or queues a unary response. `responseWritten` follows once it has been written. */
   sendResponse(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const tailLength = tail?.reduce((sum, part) => sum + part.length, 0) ?? 0
-    const wasAborted = !this.pressure.holdResponse(call, message.length + tailLength)
+    const wasAborted = !this.backlog.holdResponse(call, message.length + tailLength)
     if (wasAborted) return
 
     call.head.counts.messagesSent++
     this.headerWriter.headers(call.id)
     if (tail === undefined) this.connection.sender.message(call, message)
     else this.connection.sender.parts(call, message, tail)
-    this.pressure.afterUnaryResponse()
+    this.backlog.afterUnaryResponse()
   }
 
   /** Ends a call whose response has been written completely. */
@@ -133,7 +142,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   failCall(call: Call, code: number, message: string, trailers: Trailers): void {
     if (call.head.isPage) {
       const httpStatus = code === Code.resourceExhausted ? 429 : 500
-      this.sendHttpError(call, { httpStatus, code, message })
+      this.pageWriter.sendHttpError(call, { httpStatus, code, message })
       return
     }
 
@@ -153,64 +162,6 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     else call.fail(Code.internal, 'internal error')
   }
 
-  /** Refuses a request that is not gRPC with an HTTP status and a line of text. */
-  sendHttpError(call: Call, { httpStatus, code, message }: Refusal): void {
-    const statusFields = { 'grpc-status': String(code), 'grpc-message': encodeMessage(message) }
-    const fields = { 'content-type': 'text/plain; charset=utf-8', ...statusFields }
-    this.answerPage(call, httpStatus, fields, Buffer.from(`${message}\n`), code)
-  }
-
-  /** Sends a plain HTTP response. `code` is the gRPC code under which the call is counted. */
-  answerPage(
-    call: Call,
-    httpStatus: number,
-    fields: Readonly<Record<string, string>>,
-    body: Uint8Array,
-    code: number = Code.ok,
-  ): void {
-    const wasAborted = !this.pressure.holdResponse(call, body.length)
-    if (wasAborted) return
-
-    call.isAnswered = true
-    call.pageGrpcCode = code
-    call.lastFlags = Flag.endStream
-
-    const hasNoBody = body.length === 0
-    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
-    if (hasNoBody) this.responseWritten(call)
-    else this.connection.sender.bytes(call, body)
-    this.pressure.afterUnaryResponse()
-  }
-
-  /** Starts a plain HTTP response whose body follows in `writePart`, until `endPage`. */
-  beginPage(call: Call, httpStatus: number, fields: Readonly<Record<string, string>>): void {
-    call.isAnswered = true
-    call.pageGrpcCode = Code.ok
-    // The response's writer waits while too much is unsent, so the connection need not delay other requests for it.
-    call.pacedBy = 'writer'
-    const hasNoBody = false
-    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
-    this.connection.scheduleFlush()
-  }
-
-  /** Sends a part of a page that `beginPage` has started. */
-  writePart(call: Call, bytes: Uint8Array): void {
-    this.connection.countResponse()
-    this.connection.sender.bytes(call, bytes)
-    this.pressure.afterStreamOutput(call)
-  }
-
-  /** Ends such a page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
-  endPage(call: Call): void {
-    call.streamedPage = undefined
-    call.lastFlags = Flag.endStream
-    if (call.queued === undefined) {
-      this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, /* length */ 0)
-      this.responseWritten(call)
-    }
-    this.connection.scheduleFlush()
-  }
-
   get streamUnsentBytesMax(): number {
     return this.shared.limits.streamUnsentBytesMax
   }
@@ -224,7 +175,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     call.headersSent = true
     if (tail === undefined || isInstance(tail, Uint8Array)) this.connection.sender.message(call, message, tail)
     else this.connection.sender.parts(call, message, tail)
-    this.pressure.afterStreamOutput(call)
+    this.backlog.afterStreamOutput(call)
   }
 
   /** Sends the status that is stored in a streaming call, and closes the call. */
@@ -259,11 +210,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   }
 
   claimResponse(call: AnyCall): MemoryClaim {
-    return this.pressure.claimResponse(call)
-  }
-
-  isBacklogged(call: Call): boolean {
-    return this.pressure.isBacklogged(call)
+    return this.backlog.claimResponse(call)
   }
 
   /** The handler of a streaming call has consumed buffered bytes, so the client may send more. */
@@ -357,7 +304,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
       this.markEnded(call, Code.cancelled)
       if (call.isStreaming) call.notifyCancelled()
     }
-    this.pressure.dropDeferred()
+    this.backlog.dropDeferred()
   }
 
   /** Undoes `admit`, and frees the call's memory. */

@@ -24,7 +24,12 @@ interface FirstSecond {
   readonly hasDeadline?: boolean
 }
 
-/** Simulates the first second. Averaged with the idle time before it, the throughput is 500 calls a second. */
+/**
+ * Simulates the first second. It shows an overload if at least a fifth of its calls are canceled, and at least a fifth
+ * of its time is spent on reading.
+ *
+ * The throughput is then estimated as 500 calls a second: the average of this second's 1,000 and the initial 0.
+ */
 function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSecond): {
   overload: Overload
   reading: { isBehind: boolean }
@@ -63,6 +68,7 @@ test('calls that end unserved while the thread has time are no overload', () => 
 
 test('in an overload, a call is refused until the open ones take less than half of its timeout', () => {
   const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
+  // At 500 calls a second, the 2,000 open calls take four seconds.
   expect(overload.refuses(2000, endOfFirstSecond)).toBe(true)
 
   serve(overload, openCalls - 600)
@@ -89,6 +95,7 @@ test('in an overload, calls that have piled up in the sockets are refused', () =
   serve(overload, openCalls - 1)
   expect(overload.refuses(2000, shortlyAfter)).toBe(false)
 
+  // The server can no longer read requests as fast as they arrive.
   reading.isBehind = true
 
   expect(overload.refuses(2000, shortlyAfter)).toBe(true)

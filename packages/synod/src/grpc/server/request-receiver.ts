@@ -7,6 +7,7 @@ import { Call } from './call.ts'
 import type { OpenCalls } from './open-calls.ts'
 import { ReceivedPageRequest } from './page-request.ts'
 import type { Head, RequestHead } from './request.ts'
+import type { ResponseBacklog } from './response-backlog.ts'
 import type { ServerContext } from './server-context.ts'
 import { StreamCall } from './stream-call.ts'
 
@@ -30,21 +31,28 @@ function contradictsContentLength({ head, dataLength }: Call): boolean {
  *
  * The first kind is a `StreamCall`, and the others are a `Call`.
  *
- * `BackPressure` (`pressure`) limits the memory that a client can occupy. It buffers incomplete bodies (`collect`),
- * holds back the rest of a large body until there is memory for it (`paceRequest`), and defers a complete unary call or
- * page while the client has too many unread responses (`defer`).
+ * A unary request takes one of two paths:
+ *
+ *     in one frame, without a copy:  receiveUnaryData → acceptMessage → runOrDefer
+ *     in several frames:             receiveUnaryData → bufferUnaryData … finishRequest → acceptMessage → runOrDefer
+ *
+ * Two objects limit the memory that a client can occupy. `pressure` buffers incomplete bodies (`collect`), and holds
+ * back the rest of a large body until there is memory for it (`paceRequest`). `backlog` defers a complete unary call or
+ * page while the client has too many unread responses.
  */
 export class RequestReceiver {
   private readonly connection: CallConnection
   private readonly shared: ServerContext
   private readonly calls: OpenCalls
   private readonly pressure: BackPressure
+  private readonly backlog: ResponseBacklog
 
   constructor(connection: CallConnection, shared: ServerContext, calls: OpenCalls) {
     this.connection = connection
     this.shared = shared
     this.calls = calls
     this.pressure = calls.pressure
+    this.backlog = calls.backlog
   }
 
   /** Creates the call for a new stream. `endStream` means that the request consists of these headers alone. */
@@ -142,7 +150,7 @@ export class RequestReceiver {
     // The message's length is known as soon as its prefix has arrived, so it can be checked before the rest is sent.
     const { announcedLength } = call
     if (announcedLength === undefined) return true
-    if (!this.checkPrefix(call, announcedLength, call.bodyLength)) return false
+    if (!this.checkPrefix(call, announcedLength, call.bodyLength, call.body?.[0])) return false
 
     this.pressure.paceRequest(call, announcedLength)
     return true
@@ -156,7 +164,7 @@ export class RequestReceiver {
     if (call.bodyLength > bodyBytesMax) {
       this.connection.countLimitHit('message_size')
       const message = `the request is larger than max (${call.bodyLength} vs. ${bodyBytesMax} bytes)`
-      this.calls.sendHttpError(call, { httpStatus: 413, code: Code.resourceExhausted, message })
+      this.calls.pageWriter.sendHttpError(call, { httpStatus: 413, code: Code.resourceExhausted, message })
       return
     }
 
@@ -181,10 +189,10 @@ export class RequestReceiver {
     if (contradictsContentLength(call)) {
       this.connection.failStream(call, ErrorCode.protocolError)
     } else if (refusal !== undefined) {
-      this.calls.sendHttpError(call, refusal)
+      this.calls.pageWriter.sendHttpError(call, refusal)
     } else if (call.head.isPage) {
-      if (this.pressure.mayRunRequest) this.runPage(call)
-      else this.pressure.defer(call)
+      if (this.backlog.mayRunRequest) this.runPage(call)
+      else this.backlog.defer(call)
     } else if (body === undefined) {
       call.fail(Code.internal, 'the request has no message')
     } else if (call.bodyLength < messagePrefixLength) {
@@ -219,13 +227,13 @@ export class RequestReceiver {
 
   /**
    * Returns true if the message is acceptable so far. Otherwise it fails the call. Both lengths include the prefix.
-   * `compressed` is the prefix's first byte, which by default comes from the buffered body.
+   * `compressed` is the prefix's first byte.
    */
   private checkPrefix(
     call: Call,
     announcedLength: number,
     arrivedLength: number,
-    compressed = call.body?.[0],
+    compressed: number | undefined,
   ): boolean {
     const fault = faultOfUnary(
       call.head,
@@ -242,19 +250,19 @@ export class RequestReceiver {
 
   /** Runs or defers a complete request. `bytes[from, to)` is the message with its prefix. */
   private runOrDefer(call: Call, bytes: Buffer, from: number, to: number): void {
-    if (this.pressure.mayRunRequest) {
+    if (this.backlog.mayRunRequest) {
       this.run(call, viewOf(bytes, from + messagePrefixLength, to))
       return
     }
 
-    this.pressure.defer(call)
+    this.backlog.defer(call)
     // The frame's bytes will be reused, so a deferred request needs its own copy.
     if (call.body === undefined) this.pressure.collect(call, bytes, from, to)
   }
 
   /** Runs deferred requests for as long as the client has read enough responses. */
   runDeferred(): void {
-    for (let call = this.pressure.takeDeferred(); call !== undefined; call = this.pressure.takeDeferred()) {
+    for (let call = this.backlog.takeDeferred(); call !== undefined; call = this.backlog.takeDeferred()) {
       if (call.head.isPage) this.runPage(call)
       else if (call.body !== undefined) this.run(call, viewOf(call.body, messagePrefixLength, call.bodyLength))
     }
@@ -275,7 +283,7 @@ export class RequestReceiver {
 
   private runPage(call: Call): void {
     try {
-      this.shared.pages?.answer(new ReceivedPageRequest(call, this.calls))
+      this.shared.pages?.answer(new ReceivedPageRequest(call, this.calls.pageWriter))
     } catch (error) {
       this.calls.handlerThrew(call, error)
     }

@@ -1,9 +1,10 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls'
-import { handshakeFailure, type Logger } from '../../core/index.ts'
-import { clientAddressOf, keepAlive, setServerCertificates, verifiedCertificate } from '../../platform/index.ts'
+import type { Logger } from '../../core/index.ts'
+import { keepAlive, setServerCertificates, verifiedCertificate } from '../../platform/index.ts'
 import { addressOf } from './address.ts'
+import { HandshakeFailures, isFromPlaintextClient } from './handshake-failures.ts'
 import type { Counts } from '../counters.ts'
 import { plaintextToTlsAnswer } from '../http2/non-http2-peer.ts'
 
@@ -19,22 +20,10 @@ export interface ServerTls {
   readonly refuses: (certificate: X509Certificate) => string | undefined
 }
 
-/** The codes with which a handshake fails if the client does not use TLS. */
-const plaintextErrorCodes: ReadonlySet<string> = new Set([
-  'ERR_SSL_HTTP_REQUEST',
-  'ERR_SSL_WRONG_VERSION_NUMBER',
-  'ERR_SSL_PACKET_LENGTH_TOO_LONG',
-])
-
-// Anyone can cause failed handshakes at any rate, which must not flood the log. So each period has a limited number of
-// warnings, and none of them twice. All other failures are logged at the debug level.
-const warningPeriodMs = 60_000
-const warningsPerPeriodMax = 10
-
 /** The gRPC server's listener if TLS is enabled. It passes the connections whose handshake succeeded to `onSecured`. */
 export class SecureListener {
   readonly server: Server
-  private readonly counts: Counts
+  private readonly failures: HandshakeFailures
   private readonly log: Logger
   /** Stops listening for renewed certificates. */
   private readonly stopWatchingRenewals: () => void
@@ -43,8 +32,6 @@ export class SecureListener {
    * wraps the TCP socket, so the map uses a key that the two have in common: see `connectionKeyOf`.
    */
   private readonly handshakes = new Map<unknown, Socket>()
-  private readonly warningsInPeriod = new Set<string>()
-  private periodEnd = Number.NEGATIVE_INFINITY
 
   constructor(
     tls: ServerTls,
@@ -53,7 +40,7 @@ export class SecureListener {
     log: Logger,
     onSecured: (socket: Socket) => void,
   ) {
-    this.counts = counts
+    this.failures = new HandshakeFailures(counts, log)
     this.log = log
 
     this.server = createServer({
@@ -83,7 +70,7 @@ export class SecureListener {
         return
       }
 
-      this.reportFailure(new Error(refusal), socket)
+      this.failures.report(new Error(refusal), socket)
       socket.destroy()
     })
   }
@@ -103,9 +90,9 @@ export class SecureListener {
   }
 
   private closeFailedHandshake(error: Error, socket: TLSSocket): void {
-    const isPlaintext = this.reportFailure(error, socket)
+    this.failures.report(error, socket)
     const underlying = this.handshakes.get(connectionKeyOf(socket))
-    if (!isPlaintext || underlying === undefined) {
+    if (!isFromPlaintextClient(error) || underlying === undefined) {
       // Node.js leaves the socket open after a handshake timeout.
       socket.destroy()
       return
@@ -114,44 +101,6 @@ export class SecureListener {
     // No TLS record has been sent yet, so the client can read a plaintext response on the underlying socket.
     underlying.on('error', (failure) => this.log.debug('a connection failed', { reason: failure.message }))
     underlying.end(plaintextToTlsAnswer, () => underlying.destroy())
-  }
-
-  /** Counts and logs a failed handshake. Returns whether the client used plaintext. */
-  private reportFailure(error: Error, socket: TLSSocket): boolean {
-    this.counts.handshakesFailed++
-
-    const code = 'code' in error ? String(error.code) : ''
-    // `authorizationError` is a string with the reason if the client's certificate was rejected.
-    const certificateError: unknown = socket.authorizationError
-    const message = `refused a client: ${handshakeFailure(error, certificateError)}`
-    const fields = { client: clientAddressOf(socket), failures: this.counts.handshakesFailed }
-    const isPlaintext = plaintextErrorCodes.has(code)
-
-    // A client that just disconnects deserves no warning, because that is what a load balancer's health check does.
-    const hasHungUp = code === 'ECONNRESET' && typeof certificateError !== 'string'
-    const warningKey = isPlaintext ? 'plaintext' : `${fields.client} ${message}`
-    const isWarning = !hasHungUp && this.takeWarningSlot(warningKey)
-    if (!isWarning) {
-      this.log.debug(message, fields)
-    } else if (isPlaintext) {
-      this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)
-    } else {
-      this.log.warn(message, fields)
-    }
-    return isPlaintext
-  }
-
-  /** Returns whether this warning may still be logged in the current period, and if so, counts it as logged. */
-  private takeWarningSlot(warning: string): boolean {
-    const now = performance.now()
-    if (now >= this.periodEnd) {
-      this.periodEnd = now + warningPeriodMs
-      this.warningsInPeriod.clear()
-    }
-
-    if (this.warningsInPeriod.has(warning) || this.warningsInPeriod.size >= warningsPerPeriodMax) return false
-    this.warningsInPeriod.add(warning)
-    return true
   }
 }
 

@@ -138,7 +138,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     super.flush()
     // Requests are deferred while the client has too many unread responses, and a flush runs them once there is room.
     // This flush may have just made that room. No event of the socket would then cause another flush, so schedule one.
-    if (this.calls.pressure.canRunDeferred) this.scheduleFlush()
+    if (this.calls.backlog.canRunDeferred) this.scheduleFlush()
   }
 
   protected override isLongLived(call: AnyCall): boolean {

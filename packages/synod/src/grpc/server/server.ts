@@ -5,19 +5,20 @@ import { keepAlive, startTimeout } from '../../platform/index.ts'
 import type { ServerContext } from './server-context.ts'
 import { Counts, type ServerCounters } from '../counters.ts'
 import type { LimitName } from '../limit-names.ts'
-import { preface } from '../http2/frames.ts'
+import { ConnectionLimiter } from './connection-limiter.ts'
 import { defaultLimits, type Limits } from '../limits.ts'
 import { MemoryBudget } from './memory-budget.ts'
-import { http1ToGrpcAnswer, tlsHandshake, tlsToPlaintextAnswer } from '../http2/non-http2-peer.ts'
+import { http1ToGrpcAnswer } from '../http2/non-http2-peer.ts'
 import { Overload } from './overload.ts'
 import type { Pages } from './page-request.ts'
+import { ProtocolDetector } from './protocol-detector.ts'
 import { ReadingTime } from './reading-time.ts'
 import { Refusals } from './refusals.ts'
 import { Routes } from './routes.ts'
 import { SecureListener } from './secure-listener.ts'
 import { ServerConnection } from './server-connection.ts'
 import { WriteScheduler } from '../http2/write-scheduler.ts'
-import type { ConnectionQuota, GrpcServer, ServeOptions } from './server-api.ts'
+import type { GrpcServer, ServeOptions } from './server-api.ts'
 
 /** How often timeouts and deadlines are checked. */
 const tickMs = 100
@@ -55,13 +56,12 @@ class ListeningServer implements GrpcServer, ServerContext {
   private readonly handleOtherProtocol: (socket: Socket, firstBytes: Buffer) => void
   private readonly listener: Server
   private readonly secureListener: SecureListener | undefined
-  /** Sockets whose protocol is not known yet, with the time at which they were opened. */
-  private readonly unidentifiedSockets = new Map<Socket, number>()
+  private readonly limiter: ConnectionLimiter
+  /** Holds the sockets whose protocol is not known yet. */
+  private readonly detector: ProtocolDetector
   private readonly http2Connections = new Map<Socket, ServerConnection>()
   /** Sockets that do not speak HTTP/2, and were passed to `handleOtherProtocol`. */
   private readonly handedOverSockets = new Set<Socket>()
-  private readonly connectionsByAddress = new Map<string, number>()
-  private readonly quota: ConnectionQuota
   /** The sockets over the connection limit that are still being told the reason. */
   private readonly refusals = new Refusals()
   private ticker: NodeJS.Timeout | undefined = undefined
@@ -76,7 +76,8 @@ class ListeningServer implements GrpcServer, ServerContext {
     const openCallBytesMax = getHeapStatistics().heap_size_limit / 4
     this.limits = { openCallBytesMax, ...defaultLimits, ...options.limits }
     this.budget = options.budget ?? new MemoryBudget({ stallTimeoutMs: this.limits.stallTimeoutMs })
-    this.quota = options.quota ?? { max: this.limits.connectionsMax, open: 0 }
+    const quota = options.quota ?? { max: this.limits.connectionsMax, open: 0 }
+    this.limiter = new ConnectionLimiter(quota, this.limits.connectionsPerAddressMax, this.counts)
     this.log = options.log
     this.handleOtherProtocol = options.other ?? answerInHttp1
 
@@ -84,6 +85,15 @@ class ListeningServer implements GrpcServer, ServerContext {
     const detectProtocol = (socket: Socket): void => this.detectProtocol(socket)
     const { handshakeTimeoutMs } = this.limits
     this.secureListener = tls && new SecureListener(tls, handshakeTimeoutMs, this.counts, log, detectProtocol)
+    this.detector = new ProtocolDetector({
+      isPlaintextPort: this.secureListener === undefined,
+      timeoutMs: handshakeTimeoutMs,
+      counts: this.counts,
+      log,
+      onHttp2: (socket, rest) => this.serveHttp2(socket, rest),
+      onOtherProtocol: (socket, firstBytes) => this.handOver(socket, firstBytes),
+    })
+
     this.listener = this.secureListener?.server ?? createServer({ noDelay: true, ...keepAlive })
     this.listener.on('connection', (socket: Socket) => this.admit(socket))
     // With TLS, `SecureListener` calls `detectProtocol` after the handshake.
@@ -126,30 +136,8 @@ class ListeningServer implements GrpcServer, ServerContext {
 
   /** Counts a connection as soon as it is accepted, and refuses it if it exceeds a limit. */
   private admit(socket: Socket): void {
-    const address = socket.remoteAddress ?? 'unknown'
-    const connectionsFromAddress = (this.connectionsByAddress.get(address) ?? 0) + 1
-    const { connectionsPerAddressMax } = this.limits
-    if (this.quota.open >= this.quota.max) {
-      this.refuse(socket, 'connections')
-      return
-    }
-    if (connectionsFromAddress > connectionsPerAddressMax) {
-      this.refuse(socket, 'connections_per_address')
-      return
-    }
-
-    this.counts.connectionsAccepted++
-    this.counts.connectionsOpen++
-    this.quota.open++
-    this.connectionsByAddress.set(address, connectionsFromAddress)
-
-    socket.once('close', () => {
-      this.counts.connectionsOpen--
-      this.quota.open--
-      const remaining = (this.connectionsByAddress.get(address) ?? 1) - 1
-      if (remaining === 0) this.connectionsByAddress.delete(address)
-      else this.connectionsByAddress.set(address, remaining)
-    })
+    const exceededLimit = this.limiter.admit(socket)
+    if (exceededLimit !== undefined) this.refuse(socket, exceededLimit)
   }
 
   private refuse(socket: Socket, limit: LimitName): void {
@@ -160,51 +148,9 @@ class ListeningServer implements GrpcServer, ServerContext {
     else socket.destroy()
   }
 
-  /** Reads the first bytes of a connection until they show its protocol. */
   private detectProtocol(socket: Socket): void {
     // `admit` has run first, and may have refused the socket.
-    if (socket.destroyed || this.refusals.has(socket)) return
-
-    this.unidentifiedSockets.set(socket, performance.now())
-    let received: Buffer = Buffer.alloc(0)
-    const onError = (error: Error): void => this.log.debug('a connection failed', { reason: error.message })
-    const onClose = (): void => void this.unidentifiedSockets.delete(socket)
-    const onData = (chunk: Buffer): void => {
-      received = received.length === 0 ? chunk : Buffer.concat([received, chunk])
-      const isTlsOnPlaintextPort = this.secureListener === undefined && received[0] === tlsHandshake
-      if (isTlsOnPlaintextPort) {
-        this.refuseTls(socket, onData)
-        return
-      }
-
-      // An HTTP/2 client starts with a fixed preface. `isHttp2` holds as long as the bytes so far match it.
-      const comparedLength = Math.min(received.length, preface.length)
-      const isHttp2 = received.subarray(0, comparedLength).equals(preface.subarray(0, comparedLength))
-      // Wait for the rest of the preface.
-      if (isHttp2 && comparedLength < preface.length) return
-
-      socket.off('data', onData)
-      socket.off('error', onError)
-      socket.off('close', onClose)
-      this.unidentifiedSockets.delete(socket)
-      if (isHttp2) {
-        this.serveHttp2(socket, received.subarray(preface.length))
-      } else {
-        this.handOver(socket, received)
-      }
-    }
-
-    socket.on('error', onError)
-    socket.on('close', onClose)
-    socket.on('data', onData)
-  }
-
-  /** Tells a client that has begun a TLS handshake that this port does not use TLS, and discards its input. */
-  private refuseTls(socket: Socket, dataListener: (chunk: Buffer) => void): void {
-    this.log.debug('refused a TLS connection on a plaintext port', { client: socket.remoteAddress })
-    socket.off('data', dataListener)
-    socket.resume()
-    socket.end(tlsToPlaintextAnswer, () => socket.destroy())
+    if (!socket.destroyed && !this.refusals.has(socket)) this.detector.detect(socket)
   }
 
   private handOver(socket: Socket, firstBytes: Buffer): void {
@@ -243,7 +189,7 @@ class ListeningServer implements GrpcServer, ServerContext {
         peer: largest.calls.peer,
         waiting: largest.sender.queuedBytes,
       })
-      largest.calls.pressure.closeForUnreadResponses()
+      largest.calls.backlog.closeForUnreadResponses()
     }
   }
 
@@ -254,12 +200,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   /** Runs every `tickMs`. Closes the sockets that have not shown their protocol in time, and checks all timeouts. */
   private tick(): void {
     const now = performance.now()
-    for (const [socket, since] of this.unidentifiedSockets) {
-      if (now - since < this.limits.handshakeTimeoutMs) continue
-      this.counts.limitHits.handshake_timeout++
-      socket.destroy()
-    }
-
+    this.detector.closeOverdue(now)
     for (const connection of this.http2Connections.values()) connection.tick(now)
   }
 
@@ -293,7 +234,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   private stopListening(): Promise<void> {
     this.secureListener?.stop()
     this.refusals.close()
-    for (const socket of this.unidentifiedSockets.keys()) socket.destroy()
+    this.detector.closeAll()
     return new Promise((resolve) => {
       this.listener.close(() => resolve())
     })

@@ -9,29 +9,25 @@ import type { StoreOperation, StoreResult } from '../index.ts'
 // The store starts at revision 1. The recorder's methods take the client, the time, and the operation or its result.
 // `verdict.steps` measures the search's cost.
 
-describe('an error response, which carries no revision', () => {
-  const recordUnknownPut = (
-    recorder: Recorder<StoreOperation, StoreResult>,
-    client: string,
-    time: number,
-    key = 'k',
-  ): void => {
-    recorder.invoke(client, time, { type: 'put', key, value: '1' })
-    recorder.unknown(client, time, 'timeout')
-  }
-  /** Starts a compaction at revision 2. The test records its outcome. */
-  const invokeCompaction = (recorder: Recorder<StoreOperation, StoreResult>, client: string, time: number): void =>
-    recorder.invoke(client, time, { type: 'compact', revision: 2 })
-  /** The error for a compaction at a revision that is already compacted. */
-  const compacted: StoreResult = { type: 'error', error: 'compacted' }
+type StoreRecorder = Recorder<StoreOperation, StoreResult>
 
+function recordUnknownPut(recorder: StoreRecorder, client: string, time: number, key = 'k'): void {
+  recorder.invoke(client, time, { type: 'put', key, value: '1' })
+  recorder.unknown(client, time, 'timeout')
+}
+
+const compactAt2: StoreOperation = { type: 'compact', revision: 2 }
+/** The error for a compaction at or below the revision of an earlier one. */
+const compacted: StoreResult = { type: 'error', error: 'compacted' }
+
+describe('an error response, which carries no revision', () => {
   test('can imply a compaction and a revision that no read saw', () => {
     // The error is possible only if the unknown put created revision 2, and the unknown compaction happened.
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recordUnknownPut(recorder, 'a', 0)
-    invokeCompaction(recorder, 'b', 2)
+    recorder.invoke('b', 2, compactAt2)
     recorder.unknown('b', 3, 'timeout')
-    invokeCompaction(recorder, 'b', 4)
+    recorder.invoke('b', 4, compactAt2)
     recorder.ok('b', 5, compacted)
 
     expect(check(recorder.history(), store()).outcome).toBe('linearizable')
@@ -54,7 +50,7 @@ describe('an error response, which carries no revision', () => {
     startCompaction(5)
     recorder.ok('b', time++, { type: 'compact', revision })
 
-    // Ten compactions time out, at revisions that exist.
+    // Ten compactions time out, at the existing revisions 15 to 24.
     for (let i = 0; i < 10; i++) {
       startCompaction(15 + i, `b${i}`)
       recorder.unknown(`b${i}`, time++, 'timeout')
@@ -68,7 +64,8 @@ describe('an error response, which carries no revision', () => {
       write()
     }
 
-    // The completed compaction at 5 explains why one at 3 fails. One at 10 succeeds, so none of the ten has happened.
+    // The completed compaction at 5 explains why one at 3 fails. One at 10 succeeds, which it could not after any of
+    // the ten. A search that tried those would find that out only here, and would have to backtrack a long way.
     startCompaction(3)
     recorder.ok('b', time++, compacted)
     startCompaction(10)
@@ -83,7 +80,7 @@ describe('an error response, which carries no revision', () => {
   test('cannot imply a compaction that was never requested', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recordUnknownPut(recorder, 'a', 0)
-    invokeCompaction(recorder, 'b', 4)
+    recorder.invoke('b', 4, compactAt2)
     recorder.ok('b', 5, compacted)
 
     expect(check(recorder.history(), store()).outcome).toBe('not-linearizable')
@@ -118,9 +115,9 @@ describe('an error response, which carries no revision', () => {
       recorder.ok('b', 4 + i, { type: 'put', revision: 2 + i })
     }
     // The completed compaction explains the second one's error, so that error needs no unknown write either.
-    invokeCompaction(recorder, 'b', 200)
+    recorder.invoke('b', 200, compactAt2)
     recorder.ok('b', 201, { type: 'compact', revision: 101 })
-    invokeCompaction(recorder, 'b', 202)
+    recorder.invoke('b', 202, compactAt2)
     recorder.ok('b', 203, compacted)
     // The violation: this read misses the key that was just written.
     recorder.invoke('b', 204, { type: 'get', key: 'k' })

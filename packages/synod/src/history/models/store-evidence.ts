@@ -27,8 +27,42 @@ import { canCreateRevision, hasWritten, isWritingRequest } from './store-writes.
  */
 export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: number): readonly StoreCall[] {
   const calls = withoutIrrelevantCompactions(all)
+  const { created, observedChanges, newestSeen } = collectEvidence(calls, firstRevision)
 
-  // Collect the revisions that completed writes created, and the changes that were observed.
+  // List the gaps. Each call creates at most one revision, so there cannot be more revisions than calls. That bound
+  // keeps the list short even if a response claims an absurdly high revision.
+  const length = Math.min(lastRelevantRevision(calls, newestSeen) - firstRevision, calls.length)
+  const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !created.has(revision))
+
+  return mergeObservations(calls).flatMap((call) => {
+    const { operation, result, outcome } = call
+    // A call that `explain` has made optional counts as unknown too, but it keeps its result, and is left as it is.
+    const gotNoResponse = outcome === 'unknown' && result === undefined
+    if (!gotNoResponse) return [call]
+    // An unknown compaction creates no revision, and those that are left may be needed to explain an error.
+    if (operation.type === 'compact') return [call]
+    // An unknown read has no effect.
+    if (!isWritingRequest(operation)) return []
+
+    const revisions = gaps.filter((revision) => {
+      const changes = observedChanges.get(revision)
+      return changes === undefined || canCreateRevision(operation, changes)
+    })
+    return revisions.length === 0 ? [] : [{ ...call, operation: { type: 'within', request: operation, revisions } }]
+  })
+}
+
+/** What the responses and observations of a history reveal about its revisions. */
+interface Evidence {
+  /** The revisions that completed writes created. */
+  readonly created: ReadonlySet<number>
+  /** The changes of each revision that was observed. */
+  readonly observedChanges: ReadonlyMap<number, readonly Change[]>
+  /** The highest revision in any response. */
+  readonly newestSeen: number
+}
+
+function collectEvidence(calls: readonly StoreCall[], firstRevision: number): Evidence {
   const created = new Set<number>()
   const observedChanges = new Map<number, readonly Change[]>()
   let newestSeen = firstRevision
@@ -41,26 +75,7 @@ export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: num
     newestSeen = Math.max(newestSeen, result.revision)
     if (hasWritten(result)) created.add(result.revision)
   }
-
-  // List the gaps. Each call creates at most one revision, so there cannot be more revisions than calls. That bound
-  // keeps the list short even if a response claims an absurdly high revision.
-  const length = Math.min(lastRelevantRevision(calls, newestSeen) - firstRevision, calls.length)
-  const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !created.has(revision))
-
-  return mergeObservations(calls).flatMap((call) => {
-    const { operation, result, outcome } = call
-    // Only a call with an unknown outcome and no result is narrowed. An unknown compaction creates no revision, and
-    // those that are left may be needed to explain an error.
-    if (outcome !== 'unknown' || result !== undefined || operation.type === 'compact') return [call]
-    // An unknown read has no effect.
-    if (!isWritingRequest(operation)) return []
-
-    const revisions = gaps.filter((revision) => {
-      const changes = observedChanges.get(revision)
-      return changes === undefined || canCreateRevision(operation, changes)
-    })
-    return revisions.length === 0 ? [] : [{ ...call, operation: { type: 'within', request: operation, revisions } }]
-  })
+  return { created, observedChanges, newestSeen }
 }
 
 /**

@@ -1,0 +1,97 @@
+import { Flag, FrameType } from '../http2/frames.ts'
+import { Code, encodeMessage } from '../status.ts'
+import type { Answers } from './answers.ts'
+import type { CallConnection } from './back-pressure.ts'
+import type { Call } from './call.ts'
+import type { PageRequestOwner } from './page-request.ts'
+import type { Refusal } from './request.ts'
+import type { ResponseBacklog } from './response-backlog.ts'
+
+/**
+ * Writes one connection's responses to plain HTTP requests, which are called "pages". Unlike a gRPC response, a page
+ * has no trailers, so its last DATA frame ends the stream. A call's `lastFlags` are the flags for that frame.
+ *
+ * `backlog` limits the bytes that the client has yet to read. `connection.countResponse` allows the client a few more
+ * control frames, whose rate is limited.
+ */
+export class PageWriter implements PageRequestOwner {
+  private readonly connection: CallConnection
+  private readonly headerWriter: Answers
+  private readonly backlog: ResponseBacklog
+  /** Ends the call. It is needed only if no body bytes are left to send, because the sender ends the call otherwise. */
+  private readonly responseWritten: (call: Call) => void
+
+  constructor(
+    connection: CallConnection,
+    headerWriter: Answers,
+    backlog: ResponseBacklog,
+    responseWritten: (call: Call) => void,
+  ) {
+    this.connection = connection
+    this.headerWriter = headerWriter
+    this.backlog = backlog
+    this.responseWritten = responseWritten
+  }
+
+  /** Refuses a request that is not gRPC with an HTTP status and a line of text. */
+  sendHttpError(call: Call, { httpStatus, code, message }: Refusal): void {
+    const statusFields = { 'grpc-status': String(code), 'grpc-message': encodeMessage(message) }
+    const fields = { 'content-type': 'text/plain; charset=utf-8', ...statusFields }
+    this.answerPage(call, httpStatus, fields, Buffer.from(`${message}\n`), code)
+  }
+
+  /** Sends a plain HTTP response. `code` is the gRPC code under which the call is counted. */
+  answerPage(
+    call: Call,
+    httpStatus: number,
+    fields: Readonly<Record<string, string>>,
+    body: Uint8Array,
+    code: number = Code.ok,
+  ): void {
+    const wasAborted = !this.backlog.holdResponse(call, body.length)
+    if (wasAborted) return
+
+    call.isAnswered = true
+    call.pageGrpcCode = code
+    call.lastFlags = Flag.endStream
+
+    const hasNoBody = body.length === 0
+    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
+    if (hasNoBody) this.responseWritten(call)
+    else this.connection.sender.bytes(call, body)
+    this.backlog.afterUnaryResponse()
+  }
+
+  /** Starts a plain HTTP response whose body follows in `writePart`, until `endPage`. */
+  beginPage(call: Call, httpStatus: number, fields: Readonly<Record<string, string>>): void {
+    call.isAnswered = true
+    call.pageGrpcCode = Code.ok
+    // The response's writer waits while too much is unsent, so the connection need not delay other requests for it.
+    call.pacedBy = 'writer'
+    const hasNoBody = false
+    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
+    this.connection.scheduleFlush()
+  }
+
+  /** Sends a part of a page that `beginPage` has started. */
+  writePart(call: Call, bytes: Uint8Array): void {
+    this.connection.countResponse()
+    this.connection.sender.bytes(call, bytes)
+    this.backlog.afterStreamOutput(call)
+  }
+
+  /** Ends such a page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
+  endPage(call: Call): void {
+    call.streamedPage = undefined
+    call.lastFlags = Flag.endStream
+    if (call.queued === undefined) {
+      this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, /* length */ 0)
+      this.responseWritten(call)
+    }
+    this.connection.scheduleFlush()
+  }
+
+  isBacklogged(call: Call): boolean {
+    return this.backlog.isBacklogged(call)
+  }
+}
