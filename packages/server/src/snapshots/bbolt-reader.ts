@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, fstatSync, openSync } from 'node:fs'
 import {
   branchOffsets,
   bucketBytes,
@@ -6,26 +6,12 @@ import {
   elementBytes,
   headOffsets,
   leafOffsets,
-  magic,
-  metaBytes,
-  metaChecksum,
-  metaOffsets,
   pageHeadBytes,
   pageKinds,
-  version,
 } from './bbolt-format.ts'
 import type { Row } from './bbolt-format.ts'
+import { newestMeta, readBytes, type Meta } from './bbolt-meta.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
-
-/** The contents of a meta page. */
-interface Meta {
-  readonly pageBytes: number
-  /** The page at the top of the root bucket, whose rows are the other buckets. */
-  readonly root: number
-  /** The number of pages in the file. */
-  readonly pages: number
-  readonly transaction: bigint
-}
 
 /** A row of a leaf page, with the kind that tells whether its value is a bucket. */
 interface LeafRow extends Row {
@@ -39,17 +25,16 @@ interface Page {
   readonly count: number
 }
 
-/** The first meta page is at offset 0. The second is one page later, so each possible page size is a candidate. */
-const metaPageOffsets = [0, 512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536]
-/** A snapshot file in a Synod member's data directory begins with this text. */
-const internalSnapshotMagic = 'SYNODSNP'
 /** bbolt's trees are shallow, so a greater depth means a cycle. */
 const levelsMax = 64
 
 /**
  * Reads a bbolt database, such as a backup or etcd's own file, page by page. A database is a set of named buckets, each
- * a B+ tree of rows; bbolt-format.ts has the byte layout. Every field of a page is validated before it is used, and
- * damage throws `SnapshotUnusable`.
+ * a B+ tree of rows. The meta page points to the root bucket, whose rows point to the other buckets. A branch page
+ * lists its child pages, each with its first key, and a leaf page has rows. Both begin with a head and one "element" of
+ * fixed size for each child or row, which says where in the page its bytes are.
+ *
+ * Every field of a page is validated before it is used, and damage throws `SnapshotUnusable`.
  */
 export class BboltFile {
   readonly path: string
@@ -62,7 +47,7 @@ export class BboltFile {
     this.path = path
     this.descriptor = openSync(path, 'r')
     try {
-      this.meta = this.newestMeta()
+      this.meta = newestMeta(this.descriptor, path)
 
       const { size } = fstatSync(this.descriptor)
       const needed = this.meta.pages * this.meta.pageBytes
@@ -95,7 +80,7 @@ export class BboltFile {
 
   /** Whether a writer has committed since the file was opened. It may then have reused the pages that were read. */
   hasChanged(): boolean {
-    return this.newestMeta().transaction !== this.meta.transaction
+    return newestMeta(this.descriptor, this.path).transaction !== this.meta.transaction
   }
 
   /**
@@ -164,7 +149,7 @@ export class BboltFile {
     // Pages 0 and 1 are the meta pages.
     if (!(id > 1 && id < pages)) throw this.damaged(`it refers to page ${id} of ${pages}`)
 
-    const head = this.readBytes(id * pageBytes, pageHeadBytes)
+    const head = readBytes(this.descriptor, id * pageBytes, pageHeadBytes)
     const storedId = Number(head.readBigUInt64LE(headOffsets.id))
     if (storedId !== id) throw this.damaged(`page ${id} has the ID ${storedId}`)
 
@@ -173,49 +158,12 @@ export class BboltFile {
     if (id + overflow >= pages)
       throw this.damaged(`page ${id} has ${overflow} overflow pages, which extend past the end`)
 
-    return this.parsePage(this.readBytes(id * pageBytes, (1 + overflow) * pageBytes), `page ${id}`)
+    return this.parsePage(readBytes(this.descriptor, id * pageBytes, (1 + overflow) * pageBytes), `page ${id}`)
   }
 
   private parsePage(bytes: Buffer, name: string): Page {
     if (bytes.length < pageHeadBytes) throw this.damaged(`${name} has ${bytes.length} bytes`)
     return { bytes, kind: bytes.readUInt16LE(headOffsets.kind), count: bytes.readUInt16LE(headOffsets.count) }
-  }
-
-  /** Returns fewer than `length` bytes if the file ends first. */
-  private readBytes(at: number, length: number): Buffer {
-    const bytes = Buffer.alloc(length)
-    let filled = 0
-    while (filled < length) {
-      const count = readSync(this.descriptor, bytes, filled, length - filled, at + filled)
-      if (count === 0) break
-      filled += count
-    }
-    return bytes.subarray(0, filled)
-  }
-
-  /**
-   * Returns the newer of the two meta pages, or the only valid one. We have to search for the second, because the page
-   * size is itself stored in the meta pages, and the first may be damaged.
-   */
-  private newestMeta(): Meta {
-    const found: Meta[] = []
-    for (const at of metaPageOffsets) {
-      const meta = readMeta(this.readBytes(at + pageHeadBytes, metaBytes))
-      // A second meta page is real only if it lies where its own page size says that it should.
-      if (meta !== undefined && (at === 0 || at === meta.pageBytes)) found.push(meta)
-    }
-
-    const [newest] = found.toSorted((a, b) => Number(b.transaction - a.transaction))
-    if (newest !== undefined) return newest
-
-    // This is not a bbolt database. A likely mistake is to name a snapshot file from a member's data directory.
-    const start = this.readBytes(0, internalSnapshotMagic.length)
-    const isInternalSnapshot = start.toString('latin1') === internalSnapshotMagic
-    throw new SnapshotUnusable(
-      isInternalSnapshot
-        ? `${this.path} is a member's internal snapshot, not a backup: create a backup with synod snapshot save`
-        : `${this.path} is not a snapshot, or its first pages are damaged: expected a file from synod snapshot save or etcdctl snapshot save`,
-    )
   }
 
   private damaged(what: string): SnapshotUnusable {
@@ -228,22 +176,4 @@ function branchKey({ bytes }: Page, elementAt: number): Buffer {
   if (elementAt + elementBytes > bytes.length) return Buffer.alloc(0)
   const at = elementAt + bytes.readUInt32LE(elementAt + branchOffsets.keyPosition)
   return bytes.subarray(at, at + bytes.readUInt32LE(elementAt + branchOffsets.keyLength))
-}
-
-/** Returns undefined unless the bytes are a meta page with a valid checksum. */
-function readMeta(bytes: Buffer): Meta | undefined {
-  if (bytes.length < metaBytes) return undefined
-  if (bytes.readUInt32LE(metaOffsets.magic) !== magic) return undefined
-  if (bytes.readUInt32LE(metaOffsets.version) !== version) return undefined
-
-  // The last field is the checksum of all that precede it.
-  const checksum = metaChecksum(bytes.subarray(0, metaOffsets.checksum))
-  if (bytes.readBigUInt64LE(metaOffsets.checksum) !== checksum) return undefined
-
-  return {
-    pageBytes: bytes.readUInt32LE(metaOffsets.pageBytes),
-    root: Number(bytes.readBigUInt64LE(metaOffsets.root)),
-    pages: Number(bytes.readBigUInt64LE(metaOffsets.pages)),
-    transaction: bytes.readBigUInt64LE(metaOffsets.transaction),
-  }
 }

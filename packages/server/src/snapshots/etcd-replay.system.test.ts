@@ -49,7 +49,8 @@ test('a transaction is replayed whatever its number of operations', () => {
 })
 
 test('a write is not replayed during an alarm', () => {
-  // Encoded InternalRaftRequests: a put of the key "a", and the activation of an alarm.
+  // A request in the WAL is a protobuf message. It has the tag of its type, the length of its body, and the body. These
+  // are a put of { key: "a" }, and an alarm request of { action: ACTIVATE, alarm: NOSPACE }.
   const put = Uint8Array.of(0x22, 3, 0x0a, 1, 0x61)
   const raiseAlarm = Uint8Array.of(0x52, 4, 0x08, 1, 0x18, 1)
 

@@ -38,11 +38,7 @@ export function* checkedRecords(directory: string, names: readonly string[]): Ge
     let at = 0
     // The frames end where only zeros remain.
     while (written.subarray(at).some((byte) => byte !== 0)) {
-      const start = at + frameHeadBytes
-      // Node.js reads at most six of the length's seven bytes, which is enough for any file. If the file ends within
-      // the head, `Infinity` makes the record count as extending past the end.
-      const end = start <= file.length ? start + file.readUIntLE(at, 6) : Infinity
-      const hasValidLength = end > start && end <= file.length
+      const { start, end, hasValidLength } = recordBounds(file, at)
       const record = hasValidLength ? recordIn(file.subarray(start, end), crc) : undefined
       if (record === undefined) {
         // There are two possible causes: damage, or a crash in the middle of the log's last write. etcd had not synced
@@ -54,11 +50,25 @@ export function* checkedRecords(directory: string, names: readonly string[]): Ge
 
       yield record
       crc = record.crc
-      const lastHeadByte = file.readUInt8(start - 1)
-      const padding = lastHeadByte & 0b111
-      at = end + padding
+      at = end + paddingBytes(file, at)
     }
   }
+}
+
+/** Where the record of the frame at `at` starts and ends, according to the frame's head. */
+function recordBounds(file: Buffer, at: number): { start: number; end: number; hasValidLength: boolean } {
+  const start = at + frameHeadBytes
+  // If the file ends within the head, the record counts as extending past the end.
+  if (start > file.length) return { start, end: Infinity, hasValidLength: false }
+
+  // Node.js reads at most six of the length's seven bytes, which is enough for any file.
+  const end = start + file.readUIntLE(at, 6)
+  return { start, end, hasValidLength: end > start && end <= file.length }
+}
+
+/** The length of the padding in the frame at `at`. It is in the low three bits of the head's last byte. */
+function paddingBytes(file: Buffer, at: number): number {
+  return file.readUInt8(at + frameHeadBytes - 1) & 0b111
 }
 
 /** The file without the sectors of zeros at its end. */

@@ -57,7 +57,13 @@ interface ImportPaths {
   readonly beside: string
 }
 
-/** The instructions for importing data into a new directory, and starting the member there. */
+/**
+ * The instructions for importing data into a new directory, and starting the member there. For example:
+ *
+ *     source            beside            new directory
+ *     /var/lib/etcd     /var/lib/etcd     /var/lib/etcd-synod
+ *     /data/backup.db   /data             /data-synod
+ */
 function importSteps({ source, beside }: ImportPaths, settings: Settings): string {
   const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
   const target = targetBeside(beside)

@@ -83,16 +83,17 @@ describe('a store that was saved', () => {
     expect(rows).toEqual([{ key: 'storageVersion', value: '3.6.0' }])
   })
 
-  // A transaction changes the `changedKeys`: it deletes a, and puts c. The store is then compacted at that revision.
+  // One transaction makes the `changes`, and the store is then compacted at its revision. `compactedChanges` lists what
+  // a watch from that revision sees.
+  const deleteA = { type: 'deleteRange', key: bytes('a'), rangeEnd: bytes(''), prevKv: false } as const
+  const putC = putOf(bytes('c'), bytes('2'))
   test.each([
-    { compaction: 'a deletion', kept: ['delete a'], changedKeys: ['a'] },
-    { compaction: 'a put and a deletion', kept: ['put c', 'delete a'], changedKeys: ['c', 'a'] },
-    { compaction: 'a put', kept: ['put c'], changedKeys: ['c'] },
-  ])('can be watched from a compaction at $compaction', async ({ kept, changedKeys }) => {
+    { compaction: 'a deletion', changes: [deleteA], kept: ['delete a'] },
+    { compaction: 'a put and a deletion', changes: [putC, deleteA], kept: ['put c', 'delete a'] },
+    { compaction: 'a put', changes: [putC], kept: ['put c'] },
+  ])('can be watched from a compaction at $compaction', async ({ changes, kept }) => {
     const store = new Store()
     for (const key of ['a', 'b', 'c']) store.apply(putOf(bytes(key), bytes('1')))
-    const remove = { type: 'deleteRange', key: bytes('a'), rangeEnd: bytes(''), prevKv: false } as const
-    const changes = changedKeys.map((key) => (key === 'a' ? remove : putOf(bytes(key), bytes('2'))))
     store.apply({ type: 'txn', compare: [], success: changes, failure: [] })
     store.apply({ type: 'compact', revision: store.revision, physical: false })
     // Free everything that the compaction has made obsolete.

@@ -64,38 +64,13 @@ function missingIdentityError(directory: string): CommandError {
 
 /** Rebuilds the store from a stopped member's snapshot and journal. It changes nothing in the directory. */
 export async function salvageDirectory(directory: string, engine: EngineName): Promise<SalvagedData> {
-  const { faultModel, codec, create } = engines[engine]
-
   // With a Byzantine engine, the store enforces fixed size limits (a `Budget`). It must do so here too, so that each
   // command has the same outcome as on the running member.
-  const budget = faultModel.isByzantine ? new Budget() : undefined
+  const budget = engines[engine].faultModel.isByzantine ? new Budget() : undefined
   const defaultKeysPerStep = undefined
   const machine = new ReplicatedStore(nativeChecksum, defaultKeysPerStep, budget)
-  const disk = new ReadOnlyDisk(directory)
 
-  // Only the consensus engine can interpret its journal. So `salvageMember` creates one through this function, with
-  // placeholder settings, since it will never be started. It is kept in `journalReader` for the question below.
-  let journalReader: LogEngine<unknown, unknown, unknown> | undefined
-  const createReader = (env: Parameters<typeof create>[0]): LogEngine<unknown, unknown, unknown> => {
-    journalReader = create(env, neverStarted({ digest: nativeDigest }))
-    return journalReader
-  }
-
-  // Some log entries raise the cluster level, which enables newer features. With PBFT, the store asks before it obeys
-  // such an entry: did all members at that index support the level? The engine knows who those members were.
-  machine.admitsRaise = (index, level) =>
-    journalReader !== undefined &&
-    isByzantineEngine(journalReader) &&
-    admitsRaise(journalReader.membershipAt(index), level)
-
-  // This installs the snapshot in `machine`, and returns the commands of the log entries after it.
-  const install = (): ReturnType<ReplicatedStore['install']> => machine.install()
-  const salvaged = await new Promise<Salvaged | Error>((done) =>
-    salvageMember({ disk, checksum: nativeChecksum, install, codec, engine: createReader }, done),
-  )
-  if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
-
-  const { snapshotIndex, commands, decided, omitted, damage } = salvaged
+  const { snapshotIndex, commands, decided, omitted, damage } = await readSnapshotAndJournal(directory, engine, machine)
   if (snapshotIndex + commands.length === 0) {
     const why = damage.length > 0 ? damage.join('; ') : 'its member never received any'
     throw new CommandError(`--data-dir ${directory} has no data to recover: ${why}. Use another member's directory`)
@@ -109,6 +84,39 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
   applyCommands(directory, machine, decided, later)
 
   return { machine, committedRevision, laterEntries: later.length, omittedEntries: omitted, damage }
+}
+
+/** Installs the directory's snapshot in `machine`, and returns the commands of the log entries after it. */
+async function readSnapshotAndJournal(
+  directory: string,
+  engine: EngineName,
+  machine: ReplicatedStore,
+): Promise<Salvaged> {
+  const { codec, create } = engines[engine]
+  const disk = new ReadOnlyDisk(directory)
+
+  // Only the consensus engine can interpret its journal. So `salvageMember` creates one through this function, with
+  // placeholder settings, since it will never be started.
+  let journalReader: LogEngine<unknown, unknown, unknown> | undefined
+  const createReader = (env: Parameters<typeof create>[0]): LogEngine<unknown, unknown, unknown> => {
+    journalReader = create(env, neverStarted({ digest: nativeDigest }))
+    return journalReader
+  }
+
+  // The store needs that engine later too, while it applies the commands. Some of them raise the cluster level, which
+  // enables newer features. With PBFT, the store obeys only if all members at that log index supported the level, and
+  // the engine knows who those members were.
+  machine.admitsRaise = (index, level) =>
+    journalReader !== undefined &&
+    isByzantineEngine(journalReader) &&
+    admitsRaise(journalReader.membershipAt(index), level)
+
+  const install = (): ReturnType<ReplicatedStore['install']> => machine.install()
+  const salvaged = await new Promise<Salvaged | Error>((done) =>
+    salvageMember({ disk, checksum: nativeChecksum, install, codec, engine: createReader }, done),
+  )
+  if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
+  return salvaged
 }
 
 /** Describes for the operator what a recovery included. */

@@ -2,9 +2,9 @@ import { nativeChecksum } from 'synod/internal/runtime'
 import type { ReplicatedStore } from 'synod/internal/store'
 import { readAuthBuckets } from './auth-rows.ts'
 import type { BboltFile } from './bbolt-reader.ts'
+import { decideFates, fates, type Compaction } from './change-fates.ts'
 import { bucketNames, compactionRows, deletionsKeptRows, readChange, readLease, readRevision } from './etcd-rows.ts'
 import type { ChangeRow } from './etcd-rows.ts'
-import { NewestChanges } from './newest-changes.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 import { StateWriter } from './state-writer.ts'
 
@@ -16,15 +16,12 @@ export interface RevisionOptions {
   readonly markCompacted: boolean
 }
 
-/** What the import does with a change. */
-const fates = {
-  /** It is imported as it is. This is 0, so that it is the default in a new array. */
-  kept: 0,
-  /** It is left out, because a compaction has made it unreadable. */
-  obsolete: 1,
-  /** It is imported without its lease. It is the current value of a key whose lease no longer exists. */
-  detached: 2,
-} as const
+/** The result of the first pass through the changes. */
+interface Revisions extends Compaction {
+  /** The newest revision. */
+  readonly revision: number
+  readonly changeCount: number
+}
 
 /**
  * Reads keys, leases, users and roles from an etcd database into a store.
@@ -38,18 +35,6 @@ const fates = {
 export class StateReader {
   private readonly file: BboltFile
   private readonly options: RevisionOptions
-  /** The TTL in seconds, by lease ID. */
-  private readonly leases = new Map<bigint, number>()
-  /** The newest revision. An empty store is at revision 1. */
-  private revision = 1
-  /** The revision of the last compaction, or 0 if there was none. */
-  private compacted = 0
-  /**
-   * Whether the file still has all changes that were made at the revision `compacted` itself, including its deletions.
-   * They are then imported too, so that a watch can start at that revision.
-   */
-  private hasCompactedRevision = false
-  private changeCount = 0
 
   constructor(file: BboltFile, options: RevisionOptions) {
     this.file = file
@@ -57,15 +42,14 @@ export class StateReader {
   }
 
   readInto(machine: ReplicatedStore): void {
-    this.readLeases()
-    this.readRevisions()
-    const fateByChange = this.decideFates()
+    const leases = this.readLeases()
+    const { revision, changeCount, ...compaction } = this.readRevisions()
+    const fateByChange = decideFates(this.changes(), changeCount, compaction, leases)
 
-    const { revision, compacted, hasCompactedRevision, leases } = this
     const users = readAuthBuckets(this.file)
     if (users === undefined) throw this.damaged('a user or a role cannot be read')
 
-    const head = { revision, compacted, hasCompactedRevision, leases: leases.size, users }
+    const head = { revision, ...compaction, leases: leases.size, users }
     // The store is filled by installing one of its own snapshots, which `StateWriter` encodes.
     const writer = new StateWriter(machine.install(), nativeChecksum, head)
     for (const [id, ttlSeconds] of leases) writer.lease(id, ttlSeconds)
@@ -81,79 +65,44 @@ export class StateReader {
     writer.finish()
   }
 
-  private readLeases(): void {
+  /** Returns the TTL in seconds, by lease ID. */
+  private readLeases(): Map<bigint, number> {
+    const leases = new Map<bigint, number>()
     for (const row of this.file.rows(bucketNames.leases)) {
       const lease = readLease(row)
       if (lease === undefined) throw this.damaged('a lease cannot be read')
-      this.leases.set(lease.id, lease.ttlSeconds)
+      leases.set(lease.id, lease.ttlSeconds)
     }
+    return leases
   }
 
-  /** Finds the newest revision, the compacted revision and the number of changes. */
-  private readRevisions(): void {
-    const { bumpRevision, markCompacted } = this.options
+  /** Finds the newest and the compacted revision, as the options adjust them, and counts the changes. */
+  private readRevisions(): Revisions {
     const { compacted, keepsDeletions } = readCompaction(this.file)
-    this.compacted = compacted
 
+    // An empty store is at revision 1.
+    let newestInFile = 1
+    let hasChangeAtCompaction = false
+    let changeCount = 0
     for (const { key } of this.file.rows(bucketNames.keys)) {
-      const revision = readRevision(key)
-      if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
-      this.revision = Math.max(this.revision, revision.modRevision)
-      // `keepsDeletions` may be wrong, because etcd before 3.5.16 drops the deletions of the compacted revision anyway.
-      // So it is believed only if the file still has a change from that revision.
-      if (revision.modRevision === this.compacted) this.hasCompactedRevision = keepsDeletions
-      this.changeCount++
+      const modRevision = readRevision(key)?.modRevision
+      if (modRevision === undefined) throw this.damaged('a revision of a key cannot be read')
+      newestInFile = Math.max(newestInFile, modRevision)
+      if (modRevision === compacted) hasChangeAtCompaction = true
+      changeCount++
     }
 
-    this.revision = Math.max(this.revision, this.compacted) + bumpRevision
-    if (!Number.isSafeInteger(this.revision)) {
+    const revision = Math.max(newestInFile, compacted) + this.options.bumpRevision
+    if (!Number.isSafeInteger(revision)) {
       throw new SnapshotUnusable(
         `the newest revision of ${this.file.path} would exceed 2^53 - 1. Use a smaller --bump-revision`,
       )
     }
+    if (this.options.markCompacted) return { revision, compacted: revision, hasCompactedRevision: false, changeCount }
 
-    if (!markCompacted) return
-    this.compacted = this.revision
-    this.hasCompactedRevision = false
-  }
-
-  /**
-   * Returns the fate of each change, indexed by the change's number, starting at 1.
-   *
-   * Suppose that a key was put at the revisions 3, 5 and 9, and the store was compacted at 7. The put at 3 is obsolete.
-   * The put at 5 is kept, because it was the key's value at the compaction. The put at 9 is kept, like every change
-   * after the compaction. Had the change at 5 been a deletion, it would be obsolete too.
-   */
-  private decideFates(): Uint8Array {
-    const fateByChange = new Uint8Array(this.changeCount + 1)
-    const newest = new NewestChanges(this.changeCount)
-
-    // The store's history begins at this revision: every change from there on is imported.
-    const historyStart = this.hasCompactedRevision ? this.compacted : this.compacted + 1
-    // The number of the last change before the history, so far. The changes come in the order of their revisions.
-    let lastBeforeHistory = 0
-
-    let changeNumber = 0
-    for (const { kv, modRevision, isDeletion } of this.changes()) {
-      changeNumber++
-      // The number of the key's previous change. For a new key it is 0, whose slot in `fateByChange` is never imported.
-      const previous = newest.replace(kv.key, changeNumber)
-      const isBeforeHistory = modRevision < historyStart
-      if (isBeforeHistory) lastBeforeHistory = changeNumber
-
-      // First settle the fate of the key's previous change, which this one replaces. If it stays, it is no longer the
-      // key's current value, so it keeps its lease ID even if that lease is gone.
-      const wasReplacedAtCompaction = modRevision <= this.compacted
-      const isPreviousBeforeHistory = previous <= lastBeforeHistory
-      if (wasReplacedAtCompaction && isPreviousBeforeHistory) fateByChange[previous] = fates.obsolete
-      else if (fateByChange[previous] === fates.detached) fateByChange[previous] = fates.kept
-
-      // Then decide about this change as if it were the key's last. A later change may revise that, as above.
-      const isLeaseGone = kv.lease !== 0n && !this.leases.has(kv.lease)
-      if (isBeforeHistory && isDeletion) fateByChange[changeNumber] = fates.obsolete
-      else if (isLeaseGone) fateByChange[changeNumber] = fates.detached
-    }
-    return fateByChange
+    // `keepsDeletions` may be wrong, because etcd before 3.5.16 drops the deletions of the compacted revision anyway.
+    // So it is believed only if the file still has a change from that revision.
+    return { revision, compacted, hasCompactedRevision: keepsDeletions && hasChangeAtCompaction, changeCount }
   }
 
   private *changes(): Generator<ChangeRow> {

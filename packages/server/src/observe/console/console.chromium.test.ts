@@ -216,25 +216,33 @@ test.each(screens)('a key of 10,000 characters hides neither its value nor the n
   expect(pixelsToValue).toBeLessThan(200)
 })
 
+/** Presses the keys one after the other. */
+async function press(page: Page, ...keys: string[]): Promise<void> {
+  for (const key of keys) await page.keyboard.press(key)
+}
+
+/** Presses Tab until the search field has the focus, but at most 20 times. */
+async function tabToSearchField(page: Page): Promise<void> {
+  for (let presses = 0; presses < 20; presses++) {
+    if (await page.evaluate<boolean>('document.activeElement.type === "search"')) return
+    await press(page, 'Tab')
+  }
+}
+
 test('by keyboard alone: a value that another client changes meanwhile is not lost, and a deletion asks once', async () => {
   const page = await open()
   await put('note', 'mine')
-  const press = async (...keys: string[]): Promise<void> => {
-    for (const key of keys) await page.keyboard.press(key)
-  }
 
-  // Tab to the search field, find the key and open it.
-  const isInSearchField = async (): Promise<boolean> =>
-    page.evaluate<boolean>('document.activeElement.type === "search"')
-  for (let left = 20; left > 0 && !(await isInSearchField()); left--) await press('Tab')
+  // Find the key and open it.
+  await tabToSearchField(page)
   await page.keyboard.type('note')
   await page.getByRole('link', { name: 'note' }).waitFor()
   // The arrow keys move through the fields to the first row.
-  await press('ArrowDown', 'ArrowDown', 'Enter')
+  await press(page, 'ArrowDown', 'ArrowDown', 'Enter')
   await page.getByRole('button', { name: 'Edit' }).waitFor()
 
   // Press "Edit".
-  await press('Tab', 'Enter')
+  await press(page, 'Tab', 'Enter')
   await page.getByRole('textbox', { name: 'Value' }).waitFor()
   await page.keyboard.type('all ')
 
@@ -245,19 +253,19 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
   expect(await valueOf('note')).toBe('theirs')
 
   // Tab past "Discard my changes" to "Keep my changes", and save.
-  await press('Tab', 'Tab', 'Enter')
+  await press(page, 'Tab', 'Tab', 'Enter')
   await page.getByRole('button', { name: 'Save', exact: true }).focus()
-  await press('Enter')
+  await press(page, 'Enter')
   await page.getByText('Saved.').waitFor()
   expect(await valueOf('note')).toContain('mine')
 
   // The confirmation opens with the focus on the button that cancels. So the first deletion is canceled, and the second
   // one moves back to the button that confirms.
   await page.getByRole('button', { name: 'Delete' }).focus()
-  await press('Enter', 'Enter')
+  await press(page, 'Enter', 'Enter')
   expect(await valueOf('note')).toContain('mine')
   await page.getByRole('button', { name: 'Delete' }).focus()
-  await press('Enter', 'Shift+Tab', 'Enter')
+  await press(page, 'Enter', 'Shift+Tab', 'Enter')
   await page.getByText('Deleted.').waitFor()
   expect(await valueOf('note')).toBe('')
 })
@@ -426,7 +434,7 @@ test('a reader sees only the permitted keys', async () => {
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByText('Log in to see this cluster').waitFor()
 
-  // The next test shares the cluster, and needs authentication off.
+  // The other tests share the cluster, and need authentication off.
   const { token } = (await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
     token: string
   }

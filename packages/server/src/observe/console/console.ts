@@ -7,13 +7,13 @@ import type { Needs } from '../../etcd/parts.ts'
 import { afterMeasuring } from '../../etcd/maintenance/size-in-use.ts'
 import { readSerializable, tryToCatchUp } from '../../etcd/reads.ts'
 import { gatewayRoutes, rpcs } from '../../etcd/rpcs.ts'
-import { answerJson, answerNotFound, answerText, onlyGet } from '../../http/exchange.ts'
+import { answerJson, answerText, onlyGet } from '../../http/exchange.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import type { Gateway } from '../../http/gateway.ts'
 import type { ConsolePages } from '../../http/pages.ts'
-import { builtSite, siteHeaders } from '../../http/site.ts'
 import { statusOf } from '../../http/status.ts'
 import { ClusterReport, type ClusterSources } from './cluster-report.ts'
+import { serveConsoleFile } from './console-files.ts'
 import { leaseReport } from './lease-report.ts'
 import { refusalOfCall, refusalOfPage } from './origin.ts'
 import { RequestRates } from './request-rates.ts'
@@ -85,29 +85,13 @@ class Console implements ConsolePages {
     if (refusal !== undefined) return answerText(exchange, 403, `${refusal}\n`)
 
     if (isCall) return this.serveCall(exchange, gateway, path.slice('/api/'.length))
-    onlyGet(exchange, () => this.serveFile(exchange, path))
+    onlyGet(exchange, () => serveConsoleFile(exchange, path))
   }
 
   /** Records the current values for the page's history and its request rates. */
   private sample(): void {
     this.report.history.record()
     this.rates.record()
-  }
-
-  private serveFile(exchange: Exchange, path: string): void {
-    // The page loads its assets by relative URLs, which need the trailing slash.
-    if (path === '') return answerText(exchange, 308, '', { location: '/console/' })
-
-    const site = builtSite('console-page')
-    if (site === undefined) return answerText(exchange, 503, 'the console is not built yet: npm run build:pages\n')
-    const file = site.get(path === '/' ? '/console.html' : path)
-    if (file === undefined) return answerNotFound(exchange)
-
-    const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
-    // Assets may be cached forever, because each name has a hash of the content. The page depends on the cache: when
-    // the member is down, it shows an outage icon that it can no longer fetch.
-    const cache = path.startsWith('/assets/') ? { 'cache-control': 'max-age=31536000, immutable' } : {}
-    exchange.respond(200, { ...headers, ...cache }, Buffer.from(file.bytes).toString())
   }
 
   private serveCall(exchange: Exchange, gateway: Gateway, name: string): void {
@@ -136,14 +120,7 @@ class Console implements ConsolePages {
     const { etcd, backups } = this.sources
     const credentials = credentialsOf(exchange)
     const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.checkRight(credentials, 'user')
-    if (refused !== undefined) {
-      // Without a quorum, a login can be checked only against this member's own copy of the users, and the page must
-      // ask for that. `readsLocally` tells it to.
-      const { readsLocally } = this.report
-      // 401 makes the page ask for a login. That would not help while this member is still catching up on permissions.
-      const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
-      return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
-    }
+    if (refused !== undefined) return this.refuseCluster(exchange, refused.code, refused.message)
 
     // The caller has no `user` if authentication is disabled, or the credentials are not valid.
     const caller = etcd.access.callerOf(credentials)
@@ -155,6 +132,16 @@ class Console implements ConsolePages {
       backups: backupState(backups),
       rates: this.rates.samples(),
     })
+  }
+
+  /** Refuses the cluster page's data, and tells the page whether and how to ask for a login. */
+  private refuseCluster(exchange: Exchange, code: number, message: string): void {
+    // Without a quorum, a login can be checked only against this member's own copy of the users, and the page must
+    // ask for that. `readsLocally` tells it to.
+    const { readsLocally } = this.report
+    // 401 makes the page ask for a login. That would not help while this member is still catching up on permissions.
+    const status = this.sources.etcd.member.knowsPermissions ? 401 : statusOf(code)
+    answerJson(exchange, status, { code, message, readsLocally })
   }
 
   /**
@@ -172,7 +159,9 @@ class Console implements ConsolePages {
 
     // `readSerializable` calls back once the member's own store may be read, or else calls `fail`.
     const anyRevision = 0
-    tryToCatchUp(member, () => readSerializable(member, { fail }, anyRevision, () => exchange.guard(respond)))
+    const respondWhenReadable = (): void =>
+      readSerializable(member, { fail }, anyRevision, () => exchange.guard(respond))
+    tryToCatchUp(member, respondWhenReadable)
   }
 }
 

@@ -9,6 +9,8 @@ import { askHttp } from '../../../test/fixtures/ask-http.ts'
 
 // etcd's dashboards and alerts work with Synod. Three real members run one workload (`runWorkload`), and the tests
 // check their metrics, parsed as Prometheus does. The tests are in one file because the cluster is slow to start.
+//
+// Of a member's `Scraped` metrics, `value(name, labels)` is one sample, and `sum(name)` adds up all samples of a metric.
 
 /** The metrics that etcd's official dashboards and alerts (its "mixin") use. */
 const mixin = [
@@ -102,27 +104,29 @@ async function runWorkload(): Promise<void> {
   await askHttp(Number(new URL(url).port), 'POST', '/v3/kv/range', JSON.stringify({ key: btoa('key-1') }))
 }
 
+/** Whether all members have applied the workload, agree on a leader and are idle, so that their metrics are stable. */
+function areSettled(members: readonly Scraped[]): boolean {
+  // On a busy machine, an election may be in progress.
+  const leaders = members.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
+  const knowLeader = members.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
+  const haveApplied = members.every(
+    (scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === finalRevision,
+  )
+  // Each member has two peers.
+  const haveRoundTrips = members.every((scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2)
+  // Members also propose operations of their own after they start.
+  const areIdle = members.every((scraped) => scraped.value('etcd_server_proposals_pending') === 0)
+  return leaders.length === 1 && knowLeader && haveApplied && haveRoundTrips && areIdle
+}
+
 beforeAll(async () => {
   cluster = await new RealCluster({ maxRequestBytes: 4096 }).start(3)
   ids = cluster.members.map(({ id }) => id.toString(16).padStart(16, '0'))
   await runWorkload()
 
-  // Scrape until all members have applied the workload, and are at rest.
   await cluster.until(async () => {
     metrics = await Promise.all([1, 2, 3].map(scrape))
-    // On a busy machine, an election may be in progress.
-    const leaders = metrics.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
-    const knowLeader = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
-    const haveApplied = metrics.every(
-      (scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === finalRevision,
-    )
-    // Each member has two peers.
-    const haveRoundTrips = metrics.every(
-      (scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2,
-    )
-    // Members also propose operations of their own after they start.
-    const areIdle = metrics.every((scraped) => scraped.value('etcd_server_proposals_pending') === 0)
-    return leaders.length === 1 && knowLeader && haveApplied && haveRoundTrips && areIdle
+    return areSettled(metrics)
   })
 }, 100_000)
 

@@ -4,8 +4,8 @@ import { startInterval, startTimeout } from 'synod/internal/runtime'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { checkAppendable, openStream } from '../../base/output/destinations.ts'
 import { finishesWithin } from '../../base/output/finishes-within.ts'
-import { jsonLine } from '../../base/output/json-line.ts'
 import type { Output } from '../../base/output/output.ts'
+import { AuditQueue } from './audit-queue.ts'
 
 /** How long records are collected before they are written. */
 const batchMs = 50
@@ -29,9 +29,8 @@ export function checkAuditFile(path: string): void {
 /**
  * Appends JSON lines to the audit log in batches, without blocking the main thread.
  *
- * `append` adds a record to `lines`. A timer then encodes those lines as one batch, `unwritten`, and writes it. While
- * the destination hangs or fails, records pile up in memory. Beyond a limit they are dropped, and a record that says
- * how many are missing takes their place.
+ * `append` adds a record to a queue, and a timer then writes all queued records as one batch. While the destination
+ * hangs or fails, records pile up in the queue. Once that is full, further ones are dropped and counted.
  *
  * A regular file is opened anew for each batch, so it can be rotated without a signal. Standard output, a FIFO or a
  * device is opened once, as a `stream`.
@@ -39,23 +38,13 @@ export function checkAuditFile(path: string): void {
 export class AuditFile {
   /** The number of failed or stalled writes. */
   failures = 0
-  /** The total number of dropped records. */
-  dropped = 0
   private readonly path: string
   private readonly log: Logger
-  /** Records are dropped while this many bytes wait. */
-  private readonly waitingMax: number
+  private readonly queue: AuditQueue
   /** Whether the first flush has found out if the path leads to a regular file or a stream. */
   private isExamined = false
   /** Undefined for a regular file, and until the path has been examined. */
   private stream: Output | undefined
-  /** The lines for the next batch, and their total length. */
-  private lines: string[] = []
-  private linesLength = 0
-  /** What remains of the current batch. After a failed write, it may begin in the middle of a line. */
-  private unwritten: Uint8Array = new Uint8Array(0)
-  /** The number of records that were dropped since the last one that was kept. */
-  private droppedInRow = 0
   private isFailing = false
   private isClosed = false
   /** Starts the next flush. It stays set until that flush has ended. */
@@ -65,26 +54,28 @@ export class AuditFile {
   /** Flushes run one after the other. Each new one waits for this promise, and replaces it. */
   private lastFlush: Promise<void> = Promise.resolve()
 
-  constructor(path: string, log: Logger, waitingMax: number = 16 * 1024 * 1024) {
+  constructor(path: string, log: Logger, waitingBytesMax: number = 16 * 1024 * 1024) {
     this.path = path
     this.log = log
-    this.waitingMax = waitingMax
+    this.queue = new AuditQueue(waitingBytesMax)
 
     // Examine the path now, without waiting for the first record.
     void this.flush()
   }
 
+  /** The total number of dropped records. */
+  get dropped(): number {
+    return this.queue.dropped
+  }
+
   append(record: object): void {
-    if (this.linesLength + this.unwritten.length >= this.waitingMax) {
-      if (this.droppedInRow === 0)
-        this.log.error(`dropping audit records, because too many are waiting for ${this.path}`)
-      this.droppedInRow++
-      this.dropped++
+    if (this.queue.isFull) {
+      if (!this.queue.hasGap) this.log.error(`dropping audit records, because too many are waiting for ${this.path}`)
+      this.queue.countDropped()
       return
     }
 
-    this.noteGap()
-    this.add(record)
+    this.queue.add(record)
     this.scheduleFlush(batchMs)
   }
 
@@ -101,21 +92,8 @@ export class AuditFile {
     clearInterval(this.watchdog)
     this.stream?.close().catch((error: unknown) => this.recordFailure(messageOf(error)))
 
-    const hasWaitingRecords = this.lines.length > 0 || this.unwritten.length > 0
-    if (hasWaitingRecords && (!isFinished || this.isFailing))
+    if (!this.queue.isEmpty && (!isFinished || this.isFailing))
       this.log.error(`the audit records that were waiting for ${this.path} are lost`)
-  }
-
-  private add(record: object): void {
-    const line = jsonLine(JSON.stringify(record))
-    this.lines.push(line)
-    this.linesLength += line.length
-  }
-
-  /** If records have just been dropped, adds one that says how many. */
-  private noteGap(): void {
-    if (this.droppedInRow > 0) this.add({ time: new Date().toISOString(), dropped: this.droppedInRow })
-    this.droppedInRow = 0
   }
 
   private scheduleFlush(delayMs: number): void {
@@ -127,7 +105,7 @@ export class AuditFile {
     await this.flush()
     this.timer = undefined
     if (this.isFailing) this.scheduleFlush(retryMs)
-    else if (this.lines.length > 0 || this.droppedInRow > 0) this.scheduleFlush(batchMs)
+    else if (this.queue.hasNextBatch) this.scheduleFlush(batchMs)
   }
 
   /** Writes all waiting records. It counts and logs a failure instead of rejecting. */
@@ -141,15 +119,10 @@ export class AuditFile {
       if (!this.isExamined) this.stream = await openStream(this.path)
       this.isExamined = true
 
-      // First finish what an earlier failure has left of its batch.
-      await this.writeUnwritten()
-
-      // Then write the new lines as the next batch.
-      this.noteGap()
-      this.unwritten = Buffer.from(this.lines.join(''))
-      this.lines = []
-      this.linesLength = 0
-      await this.writeUnwritten()
+      // Finish what an earlier failure has left of its batch, before starting the next.
+      await this.writeBatch()
+      this.queue.startBatch()
+      await this.writeBatch()
 
       if (this.isFailing) this.log.info(`the audit log ${this.path} can be written again`)
       this.isFailing = false
@@ -166,22 +139,23 @@ export class AuditFile {
     this.isFailing = true
   }
 
-  /** Writes `unwritten`, and leaves in it whatever could not be written. */
-  private async writeUnwritten(): Promise<void> {
-    if (this.unwritten.length === 0) return
+  /** Writes the queue's current batch, and leaves in it whatever could not be written. */
+  private async writeBatch(): Promise<void> {
+    const { queue, stream } = this
+    if (queue.batch.length === 0) return
 
-    const { stream } = this
     if (stream === undefined) return this.appendToFile()
-    await new Promise<void>((resolve) => stream.write(this.unwritten, resolve))
-    this.unwritten = new Uint8Array(0)
+    await new Promise<void>((resolve) => stream.write(queue.batch, resolve))
+    queue.batch = new Uint8Array(0)
   }
 
   private async appendToFile(): Promise<void> {
+    const { queue } = this
     const file = await open(this.path, 'a', fileMode)
     try {
-      while (this.unwritten.length > 0) {
-        const { bytesWritten } = await file.write(this.unwritten)
-        this.unwritten = this.unwritten.subarray(bytesWritten)
+      while (queue.batch.length > 0) {
+        const { bytesWritten } = await file.write(queue.batch)
+        queue.batch = queue.batch.subarray(bytesWritten)
       }
     } finally {
       await file.close()

@@ -1,28 +1,23 @@
 import type { Logger } from 'synod/internal/core'
 import type { Streaming, Unary } from 'synod/internal/grpc'
-import { startTimeout } from 'synod/internal/runtime'
 import type { AuditLogSettings } from '../../config/audit-settings.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
-import { isWrite } from '../../etcd/summaries.ts'
 import { fieldsOf, methodOf } from '../../etcd/summary-fields.ts'
-import type { Keys, Summary } from '../../etcd/summary-fields.ts'
+import type { Summary } from '../../etcd/summary-fields.ts'
 import { SideJob } from '../../base/side-job.ts'
 import type { Monitor, OnCall, OnStream } from './monitors.ts'
 import type { CallObserver } from './observed-call.ts'
 import type { StreamObserver } from './observed-stream.ts'
+import { AbandonedWrites } from './abandoned-writes.ts'
 import type { AuditFile } from './audit-file.ts'
+import { AuditPrefixes } from './audit-prefixes.ts'
 import { failureResult, responseFields, watchResult, type Result } from './audit-result.ts'
 import { loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 type Caller = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
 
-/**
- * How long to wait for the outcome of a write whose client has left, before it is recorded as unknown. A write is
- * normally committed or times out sooner.
- */
-const abandonedMs = 10_000
 const abandonedResult: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
 
 /**
@@ -37,17 +32,15 @@ export class AuditLog implements Monitor {
   /** Catches and logs an exception in building a record, so that it does not fail the request. */
   private readonly job: SideJob
   private readonly recordsReads: boolean
-  /** `--audit-log-prefixes`. If there are any, requests that touch only other keys are not recorded. */
-  private readonly prefixes: readonly Buffer[]
-  /** For each write that still has no outcome although its client has left, a function that records it as unknown. */
-  private readonly abandonedWrites = new Set<() => void>()
+  private readonly prefixes: AuditPrefixes
+  private readonly abandonedWrites = new AbandonedWrites()
 
   constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile, log: Logger) {
     this.job = new SideJob('the audit log', log)
     this.etcd = etcd
     this.file = file
     this.recordsReads = reads
-    this.prefixes = prefixes.map((prefix) => Buffer.from(prefix))
+    this.prefixes = new AuditPrefixes(prefixes)
   }
 
   /** How often a record could not be built or written. */
@@ -67,7 +60,7 @@ export class AuditLog implements Monitor {
 
   /** Call this after the member has stopped serving. */
   async close(): Promise<void> {
-    for (const recordAsUnknown of this.abandonedWrites) recordAsUnknown()
+    this.abandonedWrites.giveUpAll()
     await this.file.close()
   }
 
@@ -80,18 +73,15 @@ export class AuditLog implements Monitor {
     const request = Buffer.from(message)
     const user = isLogin ? () => loginName(member.store.users.users, request) : this.userLookup(call)
 
-    // If the client leaves during a write, the write may still be applied, so the record waits for the real outcome.
-    // The write is then in `abandonedWrites`. It is recorded as unknown if this timer fires or the log closes first.
-    let abandonTimer: NodeJS.Timeout | undefined
+    // A call is recorded only once, even if the real outcome of an abandoned write arrives after we have given up.
+    let hasOutcome = false
+    let stopWaiting: (() => void) | undefined
 
     /** Records the call. For a transaction, `succeeded` says whether its conditions held, and so which branch ran. */
     const recordOutcome = (result: Result, succeeded?: boolean): void => {
-      if (abandonTimer !== undefined) {
-        // An abandoned write may get here twice: as unknown, and with its real outcome. Only the first time counts.
-        const isFirst = this.abandonedWrites.delete(recordAsUnknown)
-        if (!isFirst) return
-      }
-      clearTimeout(abandonTimer)
+      if (hasOutcome) return
+      hasOutcome = true
+      stopWaiting?.()
 
       if (isReadMethod && !this.shouldRecordRead(result)) return
       const summary = rpc.summarize(this.etcd.config, request, succeeded)
@@ -112,8 +102,7 @@ export class AuditLog implements Monitor {
       failed: (error, trailers) => recordOutcome(failureResult(error, trailers)),
       abandoned: () => {
         if (isReadMethod) return
-        abandonTimer = startTimeout(recordAsUnknown, abandonedMs)
-        this.abandonedWrites.add(recordAsUnknown)
+        stopWaiting = this.abandonedWrites.waitFor(recordAsUnknown)
       },
     }
   }
@@ -178,7 +167,8 @@ export class AuditLog implements Monitor {
 
   /** Appends a record, unless `--audit-log-prefixes` excludes all keys that the request touches. */
   private record(call: Caller, user: () => string | undefined, summary: Summary, result: Result): void {
-    if (!this.isSelectedByPrefixes(summary, result)) return
+    const countsReads = this.shouldRecordRead(result)
+    if (!this.prefixes.selects(summary, countsReads)) return
 
     this.file.append({
       time: new Date().toISOString(),
@@ -191,32 +181,4 @@ export class AuditLog implements Monitor {
       ...result,
     })
   }
-
-  private isSelectedByPrefixes({ keys, operations }: Summary, result: Result): boolean {
-    if (this.prefixes.length === 0) return true
-    const isSelected = (range: Keys): boolean => this.prefixes.some((prefix) => overlaps(range, prefix))
-
-    if (keys !== undefined) return isSelected(keys)
-
-    // A request that is not about keys, such as adding a user, is always recorded.
-    if (operations === undefined) return true
-
-    // The reads of a transaction count only if reads are recorded.
-    return operations.some(
-      (operation) => (this.shouldRecordRead(result) || isWrite(operation)) && isSelected(operation),
-    )
-  }
-}
-
-/** Whether any key in the range begins with the prefix. */
-function overlaps({ key, rangeEnd }: Keys, prefix: Buffer): boolean {
-  const startsInPrefix = prefix.equals(key.subarray(0, prefix.length))
-  if (startsInPrefix) return true
-
-  const isSingleKey = rangeEnd.length === 0
-  if (isSingleKey || prefix.compare(key) < 0) return false
-
-  // The range starts before the prefix, so it overlaps if it extends beyond the prefix's first key.
-  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return isUnbounded || prefix.compare(rangeEnd) < 0
 }

@@ -61,7 +61,8 @@ test('one range among many reads of single keys is counted exactly', async () =>
   for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
   await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })
 
-  // Add up the last minute's load, by key prefix. The busiest prefix comes first.
+  // Add up the last minute's load, by key prefix. The busiest prefix comes first. The 5,000 reads are only sampled, so
+  // their count is an estimate. Ranges have a sampler of their own, which does not miss the single one.
   const sum = new LoadTables()
   for (const slice of etcd.load.requests.last(60, performance.now()).slices) sum.addAll(slice)
   const [hot, all] = sum.report().prefixes ?? []

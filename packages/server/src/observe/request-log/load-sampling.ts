@@ -26,7 +26,8 @@ const largeBytes = 16 * 1024
 /**
  * Measures a sample of the calls, and adds it to the member's load tables, which show the busiest clients, users,
  * methods and key prefixes. A sampled call has a weight, which is the number of calls that it stands for: if one call
- * in 20 is sampled, its bytes and time are counted 20 times.
+ * in 20 is sampled, its bytes and time are counted 20 times. `Sampler.next` returns that weight, or 0 for a call that
+ * is not sampled.
  */
 export function loadSampling(etcd: Parts, log: Logger): Monitor {
   const sampling = { ...etcd, job: new SideJob('load sampling', log) }

@@ -14,15 +14,18 @@ import { isForOneKey, loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 
-// Each kind of warning has a `RateLimitedWarning`, which logs it at most once a second. The arguments of its `warn` are
-// the current time, a duration to report or undefined, and a function that computes the warning's fields. Its `job`
-// catches and logs an exception in an observer, so that the request does not fail.
+// Warnings about single requests: large deletions, failed logins and slow requests. Each kind has a
+// `RateLimitedWarning`, which logs it at most once a second, and computes its fields only then. Its `job` catches and
+// logs an exception in an observer, so that the request does not fail.
 
 const noDuration = undefined
 
 /** Logs failed logins and slow requests with their client. */
 export function requestWarnings(etcd: Parts, log: Logger): Monitor {
-  return { calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)) }
+  return {
+    // This runs once for each method, at startup. It returns a hook, which then runs for each call of that method.
+    calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)),
+  }
 }
 
 /** Logs who deleted many keys with one request, and which ranges or lease. */

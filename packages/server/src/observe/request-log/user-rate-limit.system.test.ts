@@ -80,9 +80,12 @@ test('each user has its own limit, which saves up at most a second, and root has
   expect(await accepted(5)).toBe(5)
 })
 
-// The put and the range use up both tokens, and the response then costs one more for each 64 KiB, which leaves a debt.
-// The user must wait for that debt and for one new token, at 500 ms per token. So 3 tokens of debt take 4 × 500 ms.
-// The debt is limited to ten seconds' worth, so 23 count as 20, and take 21 × 500 ms.
+// The put and the range use up both tokens. The range's response then costs one more for each 64 KiB, which leaves a
+// debt of at most ten seconds' worth, or 20 tokens. The next request waits until the debt is paid and it has a token:
+//
+//     response       debt   tokens to wait for   at 500 ms each
+//     3 × 64 KiB     3      4                    2,000 ms
+//     23 × 64 KiB    20     21                   10,500 ms
 test.each([
   { times: 3, ms: 2000 },
   { times: 23, ms: 10_500 },

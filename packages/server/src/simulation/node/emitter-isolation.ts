@@ -132,8 +132,14 @@ function wrapExistingListeners(creator: Process, emitter: EventEmitter, event: s
 }
 
 /**
- * Returns a wrapper to register in place of the listener. An event then passes from the wrapper through a `Delivery`,
- * which may delay it, to the listener. The wrapper is removed from the emitter when the process ends.
+ * Returns a wrapper to register in place of the listener. An event then passes through three steps:
+ *
+ * 1. `wrapper` runs at once, in the emitting process. A `once` listener leaves the emitter here, so that it gets no
+ *    second event.
+ * 2. `delivery` switches to the listener's process. If that is paused, it holds the event until the process resumes.
+ * 3. `listener` runs. A `once` subscription is canceled only here, because an event that is still held would be lost.
+ *
+ * The `subscription` ties the wrapper to the process, so that it is removed from the emitter when the process ends.
  */
 function subscribe(process: Process, emitter: EventEmitter, event: string, listener: Listener): Listener {
   // An invalid listener is passed on, so that Node.js throws its usual error.
@@ -146,15 +152,12 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
   const isOnce = listener.listener !== undefined
   const programsListener = listener.listener ?? listener
 
-  // This runs when the event is emitted. A `once` listener leaves the emitter now, so that it gets no second event.
   const wrapper: Listener = function (...values) {
     if (isOnce) removeFromEmitter()
     return delivery.deliver.apply(this, values)
   }
   wrapper.listener = programsListener
 
-  // This runs when the event is delivered, which a pause may delay. Only now is a `once` subscription canceled: doing
-  // that earlier would drop the delayed event.
   const delivery: Delivery = new Delivery(process, function (...values) {
     if (isOnce) subscription.cancel()
     return listener.apply(this, values)
@@ -165,13 +168,7 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     event,
     wrapper,
     description: 'a listener on a shared emitter',
-    // Whether the listener keeps its process running. It does if another process has created the emitter, which then
-    // stands for a connection. It does not on the process's own emitter, or on a real one such as `process.stdout`.
-    hasRef: () => {
-      const creator = creators.get(emitter)
-      const isOfAnotherProcess = creator !== undefined && creator !== process
-      return isOfAnotherProcess && emitter.rawListeners(event).includes(wrapper)
-    },
+    hasRef: () => isOfAnotherProcess(emitter, process) && emitter.rawListeners(event).includes(wrapper),
     cancel() {
       delivery.isCanceled = true
       emitterSubscriptions.delete(subscription)
@@ -188,4 +185,13 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
   subscriptions.set(emitter, emitterSubscriptions)
   process.handles.add(subscription)
   return wrapper
+}
+
+/**
+ * Whether another simulated process has created the emitter. It then stands for a connection, and a listener on it
+ * keeps `process` running. A listener on the process's own emitter, or on a real one such as `stdout`, does not.
+ */
+function isOfAnotherProcess(emitter: EventEmitter, process: Process): boolean {
+  const creator = creators.get(emitter)
+  return creator !== undefined && creator !== process
 }

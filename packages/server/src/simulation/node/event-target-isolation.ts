@@ -22,15 +22,26 @@ function keyOf(type: string, options: EventOptions): string {
   return `${type} ${capture === true}`
 }
 
+/** The deliveries for one listener on one target. Creates the missing levels of `registered` on the way. */
+function deliveriesOf(target: object, listener: EventListener, key: string): Deliveries {
+  const byListener = registered.get(target) ?? new WeakMap<EventListener, Map<string, Deliveries>>()
+  registered.set(target, byListener)
+
+  const byKey = byListener.get(listener) ?? new Map<string, Deliveries>()
+  byListener.set(listener, byKey)
+
+  const deliveries = byKey.get(key) ?? new Map<Process, Delivery>()
+  byKey.set(key, deliveries)
+  return deliveries
+}
+
 /**
  * Finds or creates the process's delivery for this listener. An `EventTarget` ignores a function that is added a second
  * time. For that to go on working, the second call must get the same delivery as the first.
  */
 function deliveryOf(process: Process, target: object, key: string, listener: EventListener): Delivery {
-  const byListener = registered.get(target) ?? new WeakMap<EventListener, Map<string, Deliveries>>()
-  const byKey = byListener.get(listener) ?? new Map<string, Deliveries>()
-  const byProcess = byKey.get(key) ?? new Map<Process, Delivery>()
-  const existing = byProcess.get(process)
+  const deliveries = deliveriesOf(target, listener, key)
+  const existing = deliveries.get(process)
   if (existing?.isCanceled === false) return existing
 
   const delivery = new Delivery(
@@ -38,10 +49,7 @@ function deliveryOf(process: Process, target: object, key: string, listener: Eve
     typeof listener === 'function' ? listener : (event) => listener.handleEvent(event),
   )
 
-  byProcess.set(process, delivery)
-  byKey.set(key, byProcess)
-  byListener.set(listener, byKey)
-  registered.set(target, byListener)
+  deliveries.set(process, delivery)
   return delivery
 }
 

@@ -60,6 +60,7 @@ test('functions that a module has saved follow the seed', async () => {
   const repeated = await valuesOf(1)
   const otherSeed = await valuesOf(2)
 
+  // With an offset and a size of 1, only the second of the three elements is filled.
   expect(first['middleFilled']).toMatch(/^0,\d{4,},0$/)
   // A version 7 UUID begins with the time, which is 01b8… in January 2030.
   expect(first['uuid']).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
@@ -102,8 +103,8 @@ test('an error in a microtask fails the seed', async () => {
 
 test('the members of replicate() agree on the random values that a command draws', async () => {
   const members = { a: 'a:7000', b: 'b:7000' }
-  // The state is a text, which each member's own `apply` fills with random values at the first command. A proposal
-  // returns the state of the member that made it.
+  // Each member runs `apply` itself. The first command sets the state to three random values, and later ones keep it. A
+  // proposal returns the state at the member that made it, so the two results are equal only if the draws were.
   const apply = (ids: string): string =>
     ids || `${globalThis.crypto.randomUUID()} ${crypto.randomUUID()} ${Math.random()}`
   const machine = { initial: () => '', apply }

@@ -8,6 +8,7 @@ import { running } from '../os/process.ts'
 import type { Handle, Host, Process } from '../os/process.ts'
 import { DeadConnection } from './dead-connection.ts'
 import { familyOf } from './dns.ts'
+import { Inbox } from './inbox.ts'
 import { referenced } from './referenced.ts'
 import type { Referenced } from './referenced.ts'
 import { systemError } from './system-error.ts'
@@ -15,10 +16,6 @@ import { Timer } from './timers.ts'
 
 /** How many bytes the kernels of both ends buffer on a short link. Beyond that, a writer has to wait for the reader. */
 const windowBytes = 256 * 1024
-/** The most bytes that one read takes. */
-const readBytes = 64 * 1024
-/** While a fault makes a machine read slowly, each read waits this long, and takes at most this many bytes. */
-const slowRead = { bytes: 1024, delayMs: 250 }
 /** Linux's default for the idle time before the first keepalive probe. */
 const defaultKeepAliveMs = 2 * 3_600_000
 
@@ -43,7 +40,14 @@ const ReferencedDuplex: Referenced<typeof Duplex> = referenced(Duplex)
  * the connection). Each one takes this path:
  *
  *     writer:  _write → send → its outgoing `Pipe`, which applies the network's delays and faults
- *     reader:  arrived → inbox → readInbox, in an event of the reading process → the program
+ *     reader:  arrived → its `Inbox` → readSegment, in an event of the reading process → the program
+ *
+ * A connection can end in these ways:
+ *
+ *     the program calls `end`                    _final     the peer gets a FIN
+ *     it calls `destroy`, or its process ends    abandon    the peer gets a FIN, or an RST if data was unread
+ *     its machine loses power                    abandon    the peer gets nothing, and must time out (`losePeer`)
+ *     the fault `half-open`                      sever      both ends get nothing, and must time out
  *
  * `process.post(callback)` runs a callback in a later event of the process, once that is not paused.
  */
@@ -65,11 +69,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Set once the handshake is complete. `peer` is the other end, and `out` carries this end's data to it. */
   private connection: { readonly peer: Socket; readonly out: Pipe } | undefined
   /** Segments that have arrived, and that the process has not read yet. */
-  private readonly inbox: Segment[] = []
-  /** Whether a call of `readInbox` is already scheduled. */
-  private isReadPosted = false
-  /** False while the stream's buffer is full, because the program is not reading. */
-  private wantsData = true
+  private readonly inbox: Inbox
   /** Continues a write that waits for the handshake, or for the peer to read. */
   private blockedWrite: (() => void) | undefined
 
@@ -89,6 +89,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.process = process
     this.localAddress = process.host.address
     this.localPort = localPort
+    this.inbox = new Inbox(process, { isClosed: () => this.isGone, read: (segment) => this.readSegment(segment) })
     process.handles.add(this)
   }
 
@@ -255,35 +256,23 @@ export class Socket extends ReferencedDuplex implements Handle {
       return
     }
 
-    this.inbox.push(segment)
-    this.postRead()
+    this.inbox.add(segment)
   }
 
   override _read(): void {
-    this.wantsData = true
-    this.postRead()
+    this.inbox.resume()
   }
 
-  /** Schedules a read of the inbox, unless one is pending, the program wants no data, or there is nothing to read. */
-  private postRead(): void {
-    if (this.isReadPosted || !this.wantsData || this.inbox.length === 0) return
-
-    this.isReadPosted = true
-    const isSlow = this.process.host.slowReads > 0
-    this.process.post(() => this.readInbox(), isSlow ? slowRead.delayMs : 0)
-  }
-
-  /** Performs one read: either of the data at the front of the inbox, or of the FIN or reset that is next. */
-  private readInbox(): void {
-    this.isReadPosted = false
-    if (this.isGone) return
-
-    const isSlow = this.process.host.slowReads > 0
-    const data = this.takeFromInbox(isSlow ? slowRead.bytes : readBytes)
-    if (data === undefined) this.readFinOrReset()
-    else this.readData(data)
-
-    this.postRead()
+  private readSegment(segment: Segment): void {
+    if (segment === 'rst') {
+      this.destroy(systemError('read', 'ECONNRESET'))
+    } else if (segment === 'fin') {
+      // End the stream, and read from it so that it emits `end` even if nobody is reading.
+      this.push(null)
+      this.read(0)
+    } else {
+      this.readData(segment)
+    }
   }
 
   private readData(data: Buffer): void {
@@ -298,45 +287,12 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.passToProgram(data)
   }
 
-  private readFinOrReset(): void {
-    const segment = this.inbox.shift()
-    if (segment === 'rst') {
-      this.destroy(systemError('read', 'ECONNRESET'))
-      return
-    }
-
-    // A FIN. End the stream, and read from it so that it emits `end` even if nobody is reading.
-    this.push(null)
-    this.read(0)
-  }
-
   private passToProgram(data: Buffer): void {
     // This is a shortcut for speed. If the stream is flowing, with nothing buffered and nothing to decode, `push` would
     // emit the same event, but would also schedule a tick to ask for more.
     const isFlowing = this.readableFlowing === true && this.readableLength === 0 && this.readableEncoding === null
     if (isFlowing && this.listenerCount('data') > 0) this.emit('data', data)
-    else this.wantsData = this.push(data)
-  }
-
-  /** Takes up to `bytesMax` bytes from the front of the inbox. Returns undefined if a FIN or a reset is next. */
-  private takeFromInbox(bytesMax: number): Buffer | undefined {
-    const { inbox } = this
-    const parts: Buffer[] = []
-    let left = bytesMax
-
-    // Data segments are buffers, and FIN and RST are strings, at which the loop stops.
-    for (let next = inbox[0]; typeof next === 'object' && left > 0; next = inbox[0]) {
-      if (next.length > left) {
-        parts.push(next.subarray(0, left))
-        inbox[0] = next.subarray(left)
-      } else {
-        parts.push(next)
-        inbox.shift()
-      }
-      left -= next.length
-    }
-
-    return parts.length > 1 ? Buffer.concat(parts) : parts[0]
+    else this.inbox.wantsData = this.push(data)
   }
 
   // Closing
@@ -361,7 +317,7 @@ export class Socket extends ReferencedDuplex implements Handle {
       this.hasLostPower = true
       out?.clear()
       this.connection?.peer.losePeer()
-    } else if (this.inbox.some((segment) => typeof segment !== 'string')) {
+    } else if (this.inbox.hasData) {
       // TCP resets a connection that is closed with unread data.
       out?.send('rst')
     } else if (!this.writableFinished) {

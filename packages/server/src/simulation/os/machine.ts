@@ -52,7 +52,13 @@ const pidsPerMachine = 10_000
  * function and each process that it starts.
  *
  * The machine runs one program, and acts as its supervisor: after a crash or an exit, it starts the program again in a
- * new `Process`.
+ * new `Process`. An "outage" keeps the program down, and the last outage to end restarts it:
+ *
+ *     exit        The outage lasts one second.
+ *     crash       The process is killed, and the outage lasts until the fault ends.
+ *     terminate   The process is asked to exit. It is not restarted before it has exited and the fault has ended.
+ *
+ * The exception is a program that has already finished its work when a fault hits it. It is "retired", and stays down.
  *
  * The methods `crash`, `terminate`, `losePower` and `drift` each begin a fault, and return the function that ends it.
  * Faults may overlap, which is why several fields are counters rather than flags.
@@ -122,7 +128,9 @@ export class Machine implements Host {
   get isFinished(): boolean {
     if (this.isRetired) return true
 
-    return this.hasMainReturned && !this.isStopping && this.process.isAlive && !this.process.hasOpenHandles
+    // A process that was killed or asked to exit has been interrupted, and has not finished by itself.
+    const wasInterrupted = this.isStopping || !this.process.isAlive
+    return this.hasMainReturned && !wasInterrupted && !this.process.hasOpenHandles
   }
 
   /** The ID of the latest process. */

@@ -105,6 +105,12 @@ export class Process {
    *
    * After a pause, the process catches up on its `deferred` callbacks, and new work must wait behind them. But a
    * deferred callback that has begun may finish, together with its promise reactions, although others are still queued.
+   * Suppose that the callbacks A and B became due during a pause:
+   *
+   *     the pause has ended, and A and B are queued    false
+   *     A or its promise reactions are running         true
+   *     another process runs before B                  false
+   *     B has left the queue                           true
    */
   get canRun(): boolean {
     if (!this.isAlive || this.pauses > 0) return false

@@ -71,7 +71,7 @@ function recordMirrorUpdates(): void {
 function trackLeaseOwners(): void {
   record(Leases.prototype, 'grant', async ({ site, process, proceed }) => {
     const lease = (await proceed()) as Lease
-    site.history.leaseOwners.set(lease.id, process.host.name)
+    site.history.leases.owners.set(lease.id, process.host.name)
     return lease
   })
 }

@@ -27,7 +27,7 @@ export function recordLock(invocation: Invocation<Client>): unknown {
 /** Begins a call that waits for a lock. If it never returns, the report names the lock's holder. */
 function beginWait(invocation: Invocation<Client>): Call {
   const waitsFor = (): string | undefined => {
-    const holder = invocation.site.history.holderOf(lockNameOf(invocation))
+    const holder = invocation.site.history.leases.holderOf(lockNameOf(invocation))
     return holder === undefined ? undefined : `the lock is held by ${holder}`
   }
   return begin(invocation, { waitsFor })
@@ -35,7 +35,7 @@ function beginWait(invocation: Invocation<Client>): Call {
 
 /** Notes that the process holds the lock now, and returns the text of the call's result. */
 function recordAcquisition(invocation: Invocation<Client>, lock: Lock): Text {
-  const { lastHolders } = invocation.site.history
+  const { lastHolders } = invocation.site.history.leases
   const name = lockNameOf(invocation)
   const holder = invocation.process.host.name
   const { token } = lock

@@ -1,6 +1,8 @@
 import { Calls, Dispatcher, readValue, Replicated } from 'synod/internal/replicate'
 import { begin, callText, record, settle } from './recording.ts'
+import type { Invocation } from './recording.ts'
 import { sketch } from './sketch.ts'
+import type { Call } from './timeline.ts'
 
 /**
  * Records the commands and reads of `replicate()`, Synod's library for replicated state machines, in the simulation's
@@ -19,16 +21,9 @@ export function recordReplicateCalls(): void {
 function recordMemberCalls(): void {
   let isInsideNamedCall = false
 
-  const namedCalls = [
-    { name: 'command', prefix: 'commands' },
-    { name: 'query', prefix: 'queries' },
-  ] as const
-  for (const { name, prefix } of namedCalls) {
+  for (const name of ['command', 'query'] as const) {
     record(Calls.prototype, name, (invocation) => {
-      const [handlerName, input, options, caller] = invocation.values
-      const asWritten = { ...invocation, method: `${prefix}.${String(handlerName)}`, values: [input, options] }
-      // Any other caller than 'member' is a remote client, whose call is recorded in its own process.
-      const call = caller === 'member' ? begin(asWritten, { isWrite: name === 'command' }) : undefined
+      const call = beginNamedCall(invocation, name)
 
       // The inner call happens synchronously, so a flag is enough to recognize it.
       isInsideNamedCall = true
@@ -47,6 +42,20 @@ function recordMemberCalls(): void {
       return settle(call, invocation.proceed(), sketch)
     })
   }
+}
+
+/**
+ * Adds a named call to the timeline as the program has written it: `command('add', 1)` is shown as `commands.add(1)`.
+ * Returns undefined if the call comes from a remote client, which records it in its own process.
+ */
+function beginNamedCall(invocation: Invocation<unknown>, kind: 'command' | 'query'): Call | undefined {
+  const [handlerName, input, options, caller] = invocation.values
+  const isFromRemoteClient = caller !== 'member'
+  if (isFromRemoteClient) return undefined
+
+  const isWrite = kind === 'command'
+  const method = `${isWrite ? 'commands' : 'queries'}.${String(handlerName)}`
+  return begin({ ...invocation, method, values: [input, options] }, { isWrite })
 }
 
 /**

@@ -1,9 +1,9 @@
 import { noBytes } from 'synod/internal/wire'
 import { nativeChecksum } from 'synod/internal/runtime'
-import { keyBytes, keyText, rangeOf } from 'synod/internal/store'
+import { keyText, rangeOf } from 'synod/internal/store'
 import type { KeyValue, Store, StoreObserver } from 'synod/internal/store'
 import type { EventLoop } from '../os/event-loop.ts'
-import { leaseText, quoted, someOf } from './sketch.ts'
+import { expiryText, LeaseHistory } from './lease-history.ts'
 import type { Timeline } from './timeline.ts'
 import { WriteTracker } from './write-tracker.ts'
 import type { Change, Revision } from './write-tracker.ts'
@@ -22,25 +22,16 @@ export function keysAt(store: Store, revision: number): readonly KeyValue[] | un
  * Watches the key-value stores of all members, and keeps every revision of one simulation. From that it can tell the
  * timeline, which is the log that a failed run prints, three things that no client knows:
  *
- * - Who holds a lock.
+ * - Who holds a lock. That is the job of `leases`.
  * - Which keys an expired lease has deleted.
  * - Whether a write was applied although its caller got no response. That is the job of `writes`.
  */
 export class StoreHistory {
   readonly writes: WriteTracker
-  /** The process that asked for each lease. */
-  readonly leaseOwners: Map<bigint, string> = new Map()
-  /** The process that acquired each lock last. */
-  readonly lastHolders: Map<string, string> = new Map()
+  readonly leases: LeaseHistory = new LeaseHistory()
   private readonly loop: EventLoop
   private readonly timeline: Timeline
   private readonly revisions = new Map<number, Revision>()
-  /** The lease of each key that has one. The oldest key comes first. */
-  private readonly leasedKeys = new Map<string, bigint>()
-  /** For each lease, the latest revision that has deleted one of its keys. */
-  private readonly lastDeletionByLease = new Map<bigint, number>()
-  /** Every member reports the end of a lease, and only the first report counts. */
-  private readonly endedLeases = new Set<bigint>()
 
   constructor(loop: EventLoop, timeline: Timeline) {
     this.loop = loop
@@ -83,23 +74,14 @@ export class StoreHistory {
     const changes: Change[] = []
     for (const kv of kvs) {
       const key = keyText(kv.key)
-      this.trackLease(key, kv, revisionNumber)
+      if (isDeletion(kv)) this.leases.keyDeleted(key, revisionNumber)
+      else this.leases.keyWritten(key, kv.lease)
       changes.push({ key, checksum: isDeletion(kv) ? undefined : nativeChecksum(kv.value) })
     }
 
     const revision = { at: this.loop.now, changes, isExplained: false }
     this.revisions.set(revisionNumber, revision)
     this.writes.revisionCreated(revision)
-  }
-
-  /** Updates what we know of leases, for one change of a key. */
-  private trackLease(key: string, kv: KeyValue, revisionNumber: number): void {
-    const previousLease = this.leasedKeys.get(key)
-    if (previousLease !== undefined && isDeletion(kv)) this.lastDeletionByLease.set(previousLease, revisionNumber)
-
-    const hasLease = kv.lease !== 0n
-    if (hasLease) this.leasedKeys.set(key, kv.lease)
-    else this.leasedKeys.delete(key)
   }
 
   /**
@@ -109,7 +91,7 @@ export class StoreHistory {
    * revision belongs to the lease only if it has deleted keys of this lease, and was created at this very instant.
    */
   private deletionByLease(id: bigint, currentRevision: number): Revision | undefined {
-    if (this.lastDeletionByLease.get(id) !== currentRevision) return undefined
+    if (this.leases.lastDeletionOf(id) !== currentRevision) return undefined
 
     const revision = this.revisions.get(currentRevision)
     return revision?.at === this.loop.now ? revision : undefined
@@ -117,21 +99,16 @@ export class StoreHistory {
 
   /** A lease was revoked, or has expired. Only an expiry is added to the timeline. */
   private leaseEnded(id: bigint, hasExpired: boolean, revisionNumber: number): void {
-    if (this.endedLeases.has(id)) return
+    const isFirstReport = this.leases.markEnded(id)
+    if (!isFirstReport) return
 
-    this.endedLeases.add(id)
-
+    // The lease's end is the cause of this revision, so `writes` must not attribute it to a client's write.
     const deletion = this.deletionByLease(id, revisionNumber)
     if (deletion !== undefined) deletion.isExplained = true
     if (!hasExpired) return
 
-    const owner = this.leaseOwners.get(id)
-    const text = (): string => {
-      const keys = deletion?.changes.map(({ key }) => quoted(Buffer.from(keyBytes(key)).toString()))
-      const deleted = keys === undefined ? '' : `, which deleted ${someOf(keys)} at revision ${revisionNumber}`
-      const whose = owner === undefined ? '' : `${owner}'s `
-      return `${whose}${leaseText(id)} expired${deleted}`
-    }
+    const owner = this.leases.owners.get(id)
+    const text = (): string => expiryText(id, owner, deletion, revisionNumber)
     this.timeline.note(clusterSource, text, deletion === undefined ? 'routine' : 'incident', owner)
   }
 
@@ -140,21 +117,9 @@ export class StoreHistory {
     return this.revisions.get(revision)?.changes ?? []
   }
 
-  /** The cluster was restored from a backup with these keys. Leases that had ended may exist again. */
+  /** The cluster was restored from a backup with these keys. */
   restored(kvs: readonly KeyValue[]): void {
-    this.endedLeases.clear()
-    this.leasedKeys.clear()
-    for (const { key, lease } of kvs) if (lease !== 0n) this.leasedKeys.set(keyText(key), lease)
-  }
-
-  /**
-   * The name of the process that holds a lock, or undefined if the lock is free. Each contender writes a key below
-   * `lock/` with its own lease, and the oldest such key holds the lock.
-   */
-  holderOf(lock: string): string | undefined {
-    const prefix = keyText(Buffer.from(`${lock}/`))
-    for (const [key, lease] of this.leasedKeys) if (key.startsWith(prefix)) return this.leaseOwners.get(lease)
-    return undefined
+    this.leases.restored(kvs)
   }
 }
 

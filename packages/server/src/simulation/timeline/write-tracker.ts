@@ -37,6 +37,9 @@ export interface Revision {
  *    fault right there, before the response is sent.
  * 2. At the end of the run, for the writes that are still _in doubt_ because no response came. The report of a failed
  *    run can then say whether they were applied.
+ *
+ * For example, a client's `put("a", "1")` times out, and its retry succeeds at revision 8. The retry's response
+ * _explains_ revision 8. If revision 7 has put the same value, and nothing explains it, the first call was applied too.
  */
 export class WriteTracker {
   private readonly timeline: Timeline
