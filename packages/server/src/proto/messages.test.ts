@@ -129,10 +129,11 @@ function expectCodecMatches<Request>(
   requests: fc.Arbitrary<Request>,
   read: (input: ProtoReader) => Request,
   write: (out: ProtoWriter, request: Request) => void,
+  convert: (request: Request) => Plain = (request) => toReference(request) as Plain,
 ): void {
   fc.assert(
     fc.property(requests, (request) => {
-      const theirs = encode(name, toReference(request) as Plain)
+      const theirs = encode(name, convert(request))
       expect(read(new ProtoReader(theirs))).toEqual(request)
 
       const ours = bytesWrittenBy((out) => write(out, request))
@@ -156,19 +157,7 @@ describe('requests match the reference in both directions', () => {
     expectCodecMatches('CompactionRequest', compactionRequest, readCompaction, writeCompaction)
   })
 
-  test('TxnRequest, nested', () => {
-    fc.assert(
-      fc.property(txnRequest, (txn) => {
-        const theirs = encode('TxnRequest', txnToReference(txn))
-        expect(readTxn(new ProtoReader(theirs))).toEqual(txn)
-
-        const ours = bytesWrittenBy((out) => writeTxn(out, txn))
-        expect(readTxn(new ProtoReader(ours))).toEqual(txn)
-        expect(decode('TxnRequest', ours)).toEqual(decode('TxnRequest', theirs))
-      }),
-      runs,
-    )
-  })
+  test('TxnRequest, nested', () => expectCodecMatches('TxnRequest', txnRequest, readTxn, writeTxn, txnToReference))
 
   test('LeaseRevokeRequest', () => {
     fc.assert(

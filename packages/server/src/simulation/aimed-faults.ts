@@ -1,11 +1,12 @@
 import type { RandomState } from 'synod/internal/core'
 import { between, chance, pick } from 'synod/internal/simulator'
+import { FaultAssigner, type AimedFault } from './fault-assigner.ts'
 import type { Fault, FaultType } from './fault-types.ts'
 import { machineOf } from './os/machine.ts'
 import type { Machine, Site } from './os/machine.ts'
 import { scenarioHost } from './os/speeds.ts'
 import { faultNumber } from './random-faults.ts'
-import { allShots, needsWrite, type Shot } from './shots.ts'
+import { allShots, type Shot } from './shots.ts'
 import type { Call } from './timeline/timeline.ts'
 
 // A fault at a random time rarely falls between a request and its response, which is where programs have their bugs. So
@@ -18,26 +19,6 @@ import type { Call } from './timeline/timeline.ts'
  * default timeout and a lease's default TTL.
  */
 const durationLimits = [500, 2000, 5000, 25_000]
-/** How many calls of each call site are offered an early fault. */
-const earlyOffersPerCallSite = 3
-
-/** A shot that has been drawn, with all the details of its fault. */
-interface AimedFault extends Shot {
-  /** Identifies the fault within its seed, in the timeline and in the option `onlyFaults`. */
-  readonly number: number
-  readonly duration: number
-  /** The fault's own random generator, so that its draws do not change any other fault. */
-  readonly random: RandomState
-}
-
-/** The calls of one method by one process, such as all `put` calls of `worker-1`. */
-interface CallSite {
-  readonly isWrite: boolean
-  /** How many of its calls were offered an early fault. */
-  earlyOffers: number
-  /** A later fault that will hit its next call. */
-  faultForNextCall: AimedFault | undefined
-}
 
 /** What the sources of random faults need from the `FaultInjector`. */
 export interface FaultSink {
@@ -52,11 +33,8 @@ export interface FaultSink {
 }
 
 /**
- * Draws a seed's aimed faults, and assigns them to calls in two ways:
- *
- * - A few "early" faults are offered to the first calls of each call site, because a program may make no later ones.
- * - "Later" faults are given to a random call site from time to time. Every call site is thus equally likely to be hit,
- *   however rarely it is called.
+ * Draws a seed's aimed faults: a few "early" ones at the start, and "later" ones from time to time. The `FaultAssigner`
+ * gives each to a call, and this class begins the fault when that call reaches the fault's moment.
  *
  * A fault that shrinking leaves out is still assigned to its call, and then just does not begin. Otherwise another
  * fault would take that call, and the run would change in more than the one fault.
@@ -66,10 +44,7 @@ export class AimedFaults {
   private readonly site: Site
   private readonly sink: FaultSink
   private readonly allowedShots: readonly Shot[]
-  private readonly callSites = new Map<string, CallSite>()
-  private readonly faultByCall = new WeakMap<Call, AimedFault>()
-  /** The early faults that no call has taken yet. */
-  private readonly earlyFaults: AimedFault[] = []
+  private readonly assigner = new FaultAssigner()
   private faultsDrawn = 0
 
   constructor(site: Site, allowed: readonly FaultType[], sink: FaultSink) {
@@ -89,9 +64,9 @@ export class AimedFaults {
     // The timeline announces each moment of each call. Calls that the test's scenario makes itself are spared, because
     // its host cannot have faults.
     this.site.timeline.listeners.add((call, moment) => {
-      if (moment === 'began' && call.source !== scenarioHost) this.assignFaultTo(call)
+      if (moment === 'began' && call.source !== scenarioHost) this.assigner.assignTo(call)
 
-      const fault = this.faultByCall.get(call)
+      const fault = this.assigner.faultOf(call)
       if (fault?.moment === moment && this.sink.mayBegin(fault.number)) this.fire(fault, call)
     })
   }
@@ -100,10 +75,10 @@ export class AimedFaults {
     // A program must handle a write whose outcome is unknown. If it makes only a single write, a lost response is the
     // only reliable way to test that. So many seeds get an additional early fault of that type.
     const lostResponses = this.allowedShots.filter(({ type }) => type === 'lost-response')
-    if (lostResponses.length > 0 && chance(seedRandom, 0.4)) this.earlyFaults.push(this.drawFault(lostResponses))
+    if (lostResponses.length > 0 && chance(seedRandom, 0.4)) this.assigner.addEarly(this.drawFault(lostResponses))
 
     const count = pick(seedRandom, [0, 2, 3, 4])
-    for (let i = 0; i < count; i++) this.earlyFaults.push(this.drawFault(this.allowedShots))
+    for (let i = 0; i < count; i++) this.assigner.addEarly(this.drawFault(this.allowedShots))
   }
 
   private drawFault(choices: readonly Shot[]): AimedFault {
@@ -116,43 +91,15 @@ export class AimedFaults {
   }
 
   /**
-   * After a random gap, gives one fault to a random call site, and then repeats itself. The gaps grow, so that a
-   * program that starts over after each crash can still finish.
+   * After a random gap, adds one fault, and then repeats itself. The gaps grow, so that a program that starts over
+   * after each crash can still finish.
    */
   private scheduleLaterFaults(longestGapMs: number): void {
     const fault = this.drawFault(this.allowedShots)
     this.site.loop.schedule.after(between(fault.random, 0, longestGapMs), () => {
-      const candidates = [...this.callSites.values()].filter(({ isWrite }) => isWrite || !needsWrite(fault))
-      if (candidates.length > 0) pick(fault.random, candidates).faultForNextCall = fault
+      this.assigner.addLater(fault)
       this.scheduleLaterFaults(longestGapMs * 1.25)
     })
-  }
-
-  /** A call has just begun. It gets the later fault that waits at its call site, or else perhaps an early fault. */
-  private assignFaultTo(call: Call): void {
-    const { method, isWrite } = call.request
-    const name = `${call.source} ${method} ${isWrite}`
-    const callSite = this.callSites.get(name) ?? { isWrite, earlyOffers: 0, faultForNextCall: undefined }
-    this.callSites.set(name, callSite)
-
-    if (callSite.faultForNextCall !== undefined) {
-      this.faultByCall.set(call, callSite.faultForNextCall)
-      callSite.faultForNextCall = undefined
-    } else if (callSite.earlyOffers < earlyOffersPerCallSite) {
-      callSite.earlyOffers++
-      const earlyFault = this.takeEarlyFault(isWrite)
-      if (earlyFault !== undefined) this.faultByCall.set(call, earlyFault)
-    }
-  }
-
-  /** Gives each early fault in turn a chance to hit a call. Removes and returns the first that does, if any. */
-  private takeEarlyFault(isWrite: boolean): AimedFault | undefined {
-    const hitsCall = (fault: AimedFault): boolean => {
-      if (!needsWrite(fault)) return chance(fault.random, 0.3)
-      return isWrite && chance(fault.random, 0.6)
-    }
-    const index = this.earlyFaults.findIndex(hitsCall)
-    return index < 0 ? undefined : this.earlyFaults.splice(index, 1)[0]
   }
 
   /** The call has reached the moment at which the fault is aimed. Schedules the fault's beginning. */

@@ -51,14 +51,27 @@ export class FaultInjector {
    * current leader's machine.
    */
   start(types: readonly FaultType[], only: readonly number[] | undefined, leader: () => Machine | undefined): void {
+    const { draws } = this.site
+    const sink = this.createSink(only, leader)
+
+    // There are two plans. The `extra` one has the fault types that are off by default, and the `timed` one has the
+    // usual ones. Switching on an extra type therefore does not change when a seed's usual faults occur.
+    for (const sequence of ['timed', 'extra'] as const) {
+      const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
+      if (typesInSequence.length > 0) this.scheduleNext(planFaults(draws, sequence, typesInSequence), sink)
+    }
+    new AimedFaults(this.site, types, sink).start()
+  }
+
+  /** Returns the object through which both sources of random faults begin them. */
+  private createSink(only: readonly number[] | undefined, leader: () => Machine | undefined): FaultSink {
     const { draws, loop } = this.site
     const startedAt = loop.now
     // Random faults come in active periods, with quiet ones in between. No fault may reach into a quiet period.
     const activeTimeLeft = (): number => timeUntilQuiet(loop.now - startedAt)
     const isSelected = (number: number): boolean => only === undefined || only.includes(number)
 
-    // Both sources of random faults hand them in here.
-    const sink: FaultSink = {
+    return {
       leader,
       mayBegin: (number) => !this.isHealed && activeTimeLeft() > 0 && isSelected(number),
       begin: (number, fault, duration) => {
@@ -69,14 +82,6 @@ export class FaultInjector {
         this.begin(fault, Math.min(duration, activeTimeLeft()), `fault ${number}`, random)
       },
     }
-
-    // There are two plans. The `extra` one has the fault types that are off by default, and the `timed` one has the
-    // usual ones. Switching on an extra type therefore does not change when a seed's usual faults occur.
-    for (const sequence of ['timed', 'extra'] as const) {
-      const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
-      if (typesInSequence.length > 0) this.scheduleNext(planFaults(draws, sequence, typesInSequence), sink)
-    }
-    new AimedFaults(this.site, types, sink).start()
   }
 
   /** Schedules the plan's next fault. When its time comes, the one after it is scheduled, until the world is healed. */
@@ -112,16 +117,12 @@ export class FaultInjector {
     const record: FaultRecord = { ...fault, start: loop.now, end: Infinity }
     this.records.push(record)
 
-    // An aimed fault has a client's `call`, and the timeline says whether that call was still running. The text is
-    // built only when the timeline is printed, long after the call has ended, so look at the call now.
-    const { call, target } = record
-    const timing = call?.outcome === undefined ? 'during' : 'right after'
-    const concernedHost = call?.source ?? target.name
-    timeline.note(label, () => faultText(record) + aimText(record, timing), 'fault', concernedHost)
+    this.noteBeginning(record, label)
 
     // Ending a fault removes its cause, and usually its effects stop at the same moment. But some faults "linger". When
     // the replacement of a member is ended, for example, the new member still has to join. Such a fault calls
     // `markEffectsOver` itself, later.
+    const { target } = record
     const markEffectsOver = (): void => {
       record.end = loop.now
       if (kind.hidesEnd !== true) timeline.note(label, () => `end of ${faultText(record)}`, 'fault', target.name)
@@ -141,6 +142,15 @@ export class FaultInjector {
     if (record.type === 'half-open') endFault()
     else if (duration < Infinity) loop.schedule.after(duration, endFault)
     return endFault
+  }
+
+  private noteBeginning(record: FaultRecord, label: string): void {
+    // An aimed fault has a client's `call`, and the timeline says whether that call was still running. The text is
+    // built only when the timeline is printed, long after the call has ended, so look at the call now.
+    const { call, target } = record
+    const timing = call?.outcome === undefined ? 'during' : 'right after'
+    const concernedHost = call?.source ?? target.name
+    this.site.timeline.note(label, () => faultText(record) + aimText(record, timing), 'fault', concernedHost)
   }
 
   /** The faults whose effects have not stopped yet. */

@@ -12,8 +12,13 @@ const resetPeriodMs = 1000
  *
  * `aimedAt`, if given, is a write that has already begun. Returns the function that removes the fault.
  *
- * The fault is over when the first write that lost its response has ended, or `resetPeriodMs` after the first reset.
- * It calls `requestEnd` on both occasions, and the caller ignores the second call.
+ * It goes through these steps:
+ *
+ * 1. The target begins a write, and a member applies it. `trackWrites` notes both.
+ * 2. Data from a member arrives at the target. `findWriteAnsweredOn` takes it for the response, so the connection is
+ *    reset. That write is the `firstVictim`.
+ * 3. The responses to other writes are lost too, until the first victim's call has ended, or `resetPeriodMs` have
+ *    passed. The fault calls `requestEnd` on both occasions, and the caller ignores the second call.
  */
 export function loseResponse(
   target: Machine,

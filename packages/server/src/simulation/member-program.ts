@@ -10,17 +10,14 @@ import { startServer } from '../member/server.ts'
 import type { RunningServer } from '../member/server.ts'
 import { restoreIn } from './backup.ts'
 import type { Backup } from './backup.ts'
+import { memberLogger } from './member-log.ts'
 import { PasswordThread } from './node/threads.ts'
 import { machineOf } from './os/machine.ts'
 import type { Program } from './os/machine.ts'
 import type { Process } from './os/process.ts'
 
-// Two texts in the run's timeline, the log that is printed if a seed fails. Other code searches the timeline for them.
-
-/** Begins the line of a member that has won an election. */
+/** When a member wins an election, its line in the run's timeline begins with this. Other code searches for it. */
 export const elected = 'became the leader'
-/** The line of a member that has caught up from a peer's snapshot. */
-export const installed = 'installed a snapshot'
 
 /** How long a stopping member lets its calls finish, as in `synod start`. */
 const graceMs = 5000
@@ -167,34 +164,18 @@ export class MemberProgram implements Program {
     machineOf(process).exit()
   }
 
-  /** The member's logger. It prints nothing, but learns who leads, and copies the important lines to the timeline. */
   private loggerOf(process: Process): Logger {
-    return {
-      debug: () => undefined,
-      // Depending on the engine, the log speaks of a leader and its term, or of a primary and its view.
-      info: (message, fields: Partial<Record<'leader' | 'term' | 'primary' | 'view', unknown>> = {}) => {
-        if (message === installed) {
-          this.note(message)
-        } else if (/^lost (leader|primary) /.test(message)) {
-          this.loggedLeader = { process, id: undefined }
-        } else if (/^(elected leader|(new )?primary) /.test(message)) {
-          this.loggedLeader = { process, id: fields.leader ?? fields.primary }
-          // A member logs every new leader. Only the winner itself adds the election to the timeline.
-          if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
-        }
+    return memberLogger({
+      note: this.note,
+      lostLeader: () => {
+        this.loggedLeader = { process, id: undefined }
       },
-      warn: () => undefined,
-      error: (message, fields: { error?: unknown } = {}) => {
-        this.note(message)
-
-        // A real member catches and logs these exceptions, and goes on. But they are bugs, which must fail the seed. So
-        // throw the exception again, from a microtask, where the member cannot catch it.
-        if (/^(a handler failed|internal error in)/.test(message))
-          queueMicrotask(() => {
-            throw fields.error
-          })
+      foundLeader: (id, term) => {
+        this.loggedLeader = { process, id }
+        // A member logs every new leader. Only the winner itself adds the election to the timeline.
+        if (this.leader === this.id) this.note(`${elected} in term ${String(term)}`)
       },
-    }
+    })
   }
 }
 

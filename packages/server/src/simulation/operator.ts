@@ -152,28 +152,32 @@ export class Operator {
     isDone: (leader: LocalMember) => boolean,
     request?: (leader: LocalMember) => void,
   ): Procedure {
-    const { loop, machines } = this.site
+    const { loop } = this.site
     let lastRequestAt = -Infinity
 
     for (;;) {
-      const name = this.leader()
-      const leader = name === undefined ? undefined : this.programs.get(name)?.member
+      const leader = this.findLeader()
+      if (leader !== undefined && isDone(leader.member)) return
 
-      if (name !== undefined && leader !== undefined) {
-        if (isDone(leader)) return
-
-        // A process that is paused or has crashed cannot take the request.
-        const process = machines.get(name)?.process
-        if (loop.now >= lastRequestAt + retryMs && process?.canRun === true) {
-          lastRequestAt = loop.now
-          process.post(() => {
-            // The callback runs a little later, when the member may no longer lead.
-            if (this.leader() === name) request?.(leader)
-          })
-        }
+      const isDue = loop.now >= lastRequestAt + retryMs
+      // A process that is paused or has crashed cannot take the request.
+      if (isDue && leader?.process?.canRun === true) {
+        lastRequestAt = loop.now
+        leader.process.post(() => {
+          // The callback runs a little later, when the member may no longer lead.
+          if (this.leader() === leader.name) request?.(leader.member)
+        })
       }
       yield
     }
+  }
+
+  private findLeader(): { name: string; member: LocalMember; process: Machine['process'] | undefined } | undefined {
+    const name = this.leader()
+    if (name === undefined) return undefined
+
+    const member = this.programs.get(name)?.member
+    return member === undefined ? undefined : { name, member, process: this.site.machines.get(name)?.process }
   }
 }
 

@@ -51,11 +51,9 @@ export async function* playInThreads(
   const program = new URL(`./seed-worker${extname(import.meta.filename)}`, import.meta.url)
   const data: SeedWorkerData = { options, module: module.href }
   const cores = availableParallelism()
-  const lanes: Lane[] = []
+  const threads = new SeedThreads(cores, () => new TaskThread(program, data, hangsAfterMs))
   const pending: PendingSeed[] = []
-
-  const stopThreads = async (): Promise<unknown> => Promise.all(lanes.map(async ({ thread }) => thread.stop()))
-  const onAbort = (): void => void stopThreads()
+  const onAbort = (): void => void threads.stop()
 
   /** Waits for the oldest pending seeds and yields their results, until at most `limit` are pending. */
   async function* yieldOldest(limit: number): AsyncGenerator<Pass> {
@@ -72,36 +70,48 @@ export async function* playInThreads(
 
   signal?.addEventListener('abort', onAbort)
   try {
-    let nextLane = 0
     for (const task of tasks) {
-      // The seeds go to the lanes in turn. A lane's thread starts when the lane gets its first seed.
-      const lane = lanes[nextLane] ?? {
-        thread: new TaskThread(program, data, hangsAfterMs),
-        lastReply: Promise.resolve(),
-      }
-      lanes[nextLane] = lane
-      nextLane = (nextLane + 1) % cores
-
-      pending.push(enqueue(lane, task))
+      pending.push(threads.enqueue(task))
       yield* yieldOldest(pendingSeedsPerCore * cores)
     }
 
     yield* yieldOldest(0)
   } finally {
     signal?.removeEventListener('abort', onAbort)
-    await stopThreads()
+    await threads.stop()
   }
 }
 
-/** Adds a seed to a lane's queue. If the thread dies, the reply resolves with an error, like that of a failed seed. */
-function enqueue(lane: Lane, task: SeedTask): PendingSeed {
-  const { seed } = task
-  const reply = lane.lastReply
-    .then(async () => lane.thread.ask(task))
-    .catch((cause: Error) => new Error(`The thread that ran seed ${seed} failed: ${cause.message}`))
+/** Hands the seeds to a fixed number of lanes in turn. A lane's thread starts when the lane gets its first seed. */
+class SeedThreads {
+  private readonly laneCount: number
+  private readonly startThread: () => Lane['thread']
+  private readonly lanes: Lane[] = []
+  private nextLane = 0
 
-  lane.lastReply = reply
-  return { seed, reply }
+  constructor(laneCount: number, startThread: () => Lane['thread']) {
+    this.laneCount = laneCount
+    this.startThread = startThread
+  }
+
+  /** Queues a seed. If its thread dies, the reply resolves with an error, like that of a failed seed. */
+  enqueue(task: SeedTask): PendingSeed {
+    const lane = this.lanes[this.nextLane] ?? { thread: this.startThread(), lastReply: Promise.resolve() }
+    this.lanes[this.nextLane] = lane
+    this.nextLane = (this.nextLane + 1) % this.laneCount
+
+    const { seed } = task
+    const reply = lane.lastReply
+      .then(async () => lane.thread.ask(task))
+      .catch((cause: Error) => new Error(`The thread that ran seed ${seed} failed: ${cause.message}`))
+
+    lane.lastReply = reply
+    return { seed, reply }
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.lanes.map(async ({ thread }) => thread.stop()))
+  }
 }
 
 function checkTransferable(options: SimulateClusterOptions): void {

@@ -10,8 +10,9 @@ import type { Bottleneck } from 'synod/internal/simulator'
 import { FaultInjector } from './fault-injector.ts'
 import { checkFaultType, faultKinds, faultText } from './faults.ts'
 import type { FaultType } from './fault-types.ts'
+import { Leadership } from './leadership.ts'
 import { clientUrlOf } from './member-configs.ts'
-import { elected, MemberProgram } from './member-program.ts'
+import { MemberProgram } from './member-program.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { terminate } from './node/lifecycle.ts'
 import { raiseException } from './node/uncaught-errors.ts'
@@ -66,6 +67,7 @@ export class SimulatedWorld implements World {
   /** What all machines share: the event loop, the network, the timeline and the random generators. */
   readonly site: Site
   readonly faults: FaultInjector
+  readonly leadership: Leadership
   /** The program of each member's machine, by the member's name. */
   private readonly programs = new Map<string, MemberProgram>()
   private readonly operator: Operator
@@ -103,7 +105,8 @@ export class SimulatedWorld implements World {
       sideEffects: new Map(),
     }
 
-    this.operator = new Operator(this.site, this.programs, () => this.leaderFollowedBy(this.majority))
+    this.leadership = new Leadership(this.programs, timeline)
+    this.operator = new Operator(this.site, this.programs, () => this.leadership.current())
     this.faults = new FaultInjector(this.site, this.operator)
 
     for (const bottleneck of plannedBottlenecks) timeline.note('bottleneck', bottleneckText(bottleneck), 'fault')
@@ -195,7 +198,7 @@ export class SimulatedWorld implements World {
    */
   startFaults(types: readonly FaultType[], only: readonly number[] | undefined): void {
     this.faults.start(types, only, () => {
-      const leader = this.leaderFollowedBy(this.majority)
+      const leader = this.leadership.current()
       return leader === undefined ? undefined : this.site.machines.get(leader)
     })
   }
@@ -221,7 +224,7 @@ export class SimulatedWorld implements World {
 
   async leader(): Promise<string> {
     if (this.members.length === 0) throw new TypeError('there is no leader, because members is 0')
-    return this.waitForLeader(this.majority)
+    return this.waitForLeader(this.leadership.majority)
   }
 
   /** Waits until one leader has `followerCount` followers, including itself, and returns its name. */
@@ -230,40 +233,10 @@ export class SimulatedWorld implements World {
     if (followerCount === 0) return ''
 
     for (;;) {
-      const leader = this.leaderFollowedBy(followerCount)
+      const leader = this.leadership.followedBy(followerCount)
       if (leader !== undefined) return leader
       await sleep(pollMs)
     }
-  }
-
-  /** Whether the member has been the leader at any time from `since` until now, judging by the elections. */
-  hasLed(name: string, since: number): boolean {
-    const elections = this.members
-      .flatMap((winner) => this.site.timeline.timesOf(winner, elected).map((at) => ({ winner, at })))
-      .toSorted((a, b) => a.at - b.at)
-
-    // The winner of the last election before `since` was still the leader then, so that election counts too.
-    const lastBefore = elections.findLastIndex(({ at }) => at < since)
-    return elections.slice(Math.max(0, lastBefore)).some(({ winner }) => winner === name)
-  }
-
-  private get majority(): number {
-    return Math.floor(this.members.length / 2) + 1
-  }
-
-  /**
-   * The name of the member that leads, if at least `count` members follow it, including itself. Otherwise undefined.
-   */
-  private leaderFollowedBy(count: number): string | undefined {
-    const programs = [...this.programs.values()]
-    for (const [name, { id, leader }] of this.programs) {
-      const believesItLeads = id !== undefined && leader === id
-      if (!believesItLeads) continue
-
-      const followers = programs.filter((program) => program.leader === id)
-      if (followers.length >= count) return name
-    }
-    return undefined
   }
 
   log(text: string): void {
@@ -276,7 +249,7 @@ export class SimulatedWorld implements World {
   /** For the report at the time limit: what each process waits for, and what may be in the way. */
   waits(): string[] {
     const processes = [...this.site.machines.values()].filter((machine) => !this.operator.isMember(machine))
-    const isLeaderless = this.members.length > 0 && this.leaderFollowedBy(this.majority) === undefined
+    const isLeaderless = this.members.length > 0 && this.leadership.current() === undefined
 
     return [
       ...processes.flatMap(waitsOf),

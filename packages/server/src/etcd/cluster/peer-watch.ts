@@ -9,11 +9,9 @@ import {
 import { membersOf, type EngineStatus, type Membership, type NodeId } from 'synod/internal/core'
 
 interface PeerArrivals {
-  /** The failure detector's history of intervals. */
+  /** The failure detector's history of intervals. `arrivals.last` is the time of the last recorded frame. */
   arrivals: Arrivals
-  /** When the last interval was recorded in `arrivals`. */
-  lastSampledAt: number
-  /** When the last frame arrived. This can be later than `lastSampledAt`, because not every frame is recorded. */
+  /** When the last frame arrived, whether it was recorded or not. */
   lastFrameAt: number
 }
 
@@ -42,31 +40,35 @@ export class PeerWatch {
   /**
    * Records that a frame has arrived, which shows that the peer is alive. Under load, frames arrive more often than
    * heartbeats. Intervals of less than half a heartbeat are not recorded, so that the history still describes
-   * heartbeats.
+   * heartbeats. With a heartbeat of 100 ms, and a first frame at time 0:
+   *
+   *     frame at   recorded interval
+   *     100        100
+   *     130        none, because only 30 ms have passed
+   *     200        100, counted from the last recorded frame
+   *     60,200     at most 1,000, because this was an outage
    */
   heard(from: NodeId): void {
     const now = this.clock()
     const peer = this.peers.get(from)
     if (peer === undefined) {
-      this.peers.set(from, { arrivals: noArrivals(now, this.options), lastSampledAt: now, lastFrameAt: now })
+      this.peers.set(from, { arrivals: noArrivals(now, this.options), lastFrameAt: now })
       return
     }
 
     peer.lastFrameAt = now
 
     const { expected } = this.options
-    const interval = now - peer.lastSampledAt
+    const interval = now - peer.arrivals.last
     if (interval < expected / 2) return
 
     // An outage is recorded as `cappedInterval` at most. But `arrived` takes no interval: it records the time from
     // `arrivals.last` until now. So `later` first moves `arrivals.last` forward, to `cappedInterval` before now.
     const cappedInterval = Math.min(interval, outageHeartbeats * expected)
     const shifted = later(peer.arrivals, now - cappedInterval - peer.arrivals.last)
-    // A gap would make the detector ignore the interval.
-    const isGap = false
-    peer.arrivals = arrived(shifted, now, isGap, this.options)
-
-    peer.lastSampledAt = now
+    // The detector would ignore the interval of a peer that has restarted.
+    const hasRestarted = false
+    peer.arrivals = arrived(shifted, now, hasRestarted, this.options)
   }
 
   /** Forgets the peers that are not in this membership. */

@@ -40,15 +40,25 @@ function encodeAtOnce({ responses }: OneNode['etcd'], result: ReturnType<Store['
 /** An empty store has revision 1. Each of the keys adds one, and so do the put and the deletion in `extraWrites`. */
 const revisionAtRequest = 1 + keyCount + 2
 
-// Four comparisons, each of which scans all keys. They hold if every key was last modified before `revisionAtRequest`,
-// so they would fail if they saw one of the later writes.
-const modifiedBefore = { result: compareResults.less, target: compareTargets.modRevision, ...rangeOfAll() }
-const compare = Array.from({ length: 4 }, () => ({
-  ...modifiedBefore,
-  operand: { field: 'modRevision', number: revisionAtRequest } as const,
-}))
-const nestedTxn = txnOf(rangeOfAll(), txnOf())
-const lastKey = rangeOf(Buffer.from(keyName(keyCount - 1)))
+/**
+ * A transaction with three kinds of reads: a short range, a nested transaction with a long one, and a single key.
+ *
+ * Each of its four comparisons scans all keys, and holds if every key was last modified before `revisionAtRequest`. So
+ * they would fail if they saw one of the later writes.
+ */
+function readOnlyTxn(): TxnRequest {
+  const allAreOlder = {
+    result: compareResults.less,
+    target: compareTargets.modRevision,
+    ...rangeOfAll(),
+    operand: { field: 'modRevision', number: revisionAtRequest } as const,
+  }
+  const compare = Array.from({ length: 4 }, () => ({ ...allAreOlder }))
+
+  const nestedTxn = txnOf(rangeOfAll(), txnOf())
+  const lastKey = rangeOf(Buffer.from(keyName(keyCount - 1)))
+  return { ...txnOf(rangeOfAll({ limit: 3 }), nestedTxn, lastKey), compare }
+}
 
 test.each<[string, RangeRequest | TxnRequest]>([
   ['a plain range', rangeOfAll()],
@@ -56,7 +66,7 @@ test.each<[string, RangeRequest | TxnRequest]>([
   ['a filtered range', rangeOfAll({ minModRevision: 50 })],
   ['a range in descending order', rangeOfAll({ sortOrder: sortOrders.descend, keysOnly: true })],
   ['a range sorted by value', rangeOfAll({ sortTarget: sortTargets.value, sortOrder: sortOrders.descend, limit: 900 })],
-  ['a transaction', { ...txnOf(rangeOfAll({ limit: 3 }), nestedTxn, lastKey), compare }],
+  ['a transaction', readOnlyTxn()],
 ])('%s shows one revision, whatever is written and compacted meanwhile', async (_, request) => {
   const { etcd, store } = await startNodeWithManyKeys()
   for (const operation of extraWrites) store.apply(operation)
@@ -81,12 +91,12 @@ test('a range in a transaction sees the writes before it and none after it', asy
   const put = putOf(Buffer.from(keyName(3000)), Buffer.from('changed'), { prevKv: true })
   const counted = rangeOfAll({ countOnly: true })
   const txn = txnOf(
-    rangeOfAll(),
+    rangeOfAll(), // sees neither write
     put,
     counted,
-    rangeOfAll({ revision: twin.revision }),
-    txnOf(deletionOf(0, 2000), counted),
-    rangeOfAll(),
+    rangeOfAll({ revision: twin.revision }), // asks for the state before the transaction
+    txnOf(deletionOf(0, 2000), counted), // deletes the first 2,000 keys, and counts the rest
+    rangeOfAll(), // sees both writes
   )
 
   const actual = await respondDuringWrites(store, (call) => {

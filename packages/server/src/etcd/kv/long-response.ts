@@ -29,9 +29,13 @@ type RangeTotals = Pick<RangeResult, 'count' | 'more'>
  *
  * The methods that do the work are generators. They `yield` to end a step, whenever `pace` has counted enough work.
  *
- * The store finds the pairs in steps too. When it evaluates a request that returns many pairs, it leaves them out of
- * the result. In their place, it calls `readLater` with an `UnreadPairs`, an object that can fetch them. This class
- * fetches them when the encoding reaches that result.
+ * A transaction with a put and a range of a million keys, for example, is answered like this:
+ *
+ * 1. The store evaluates it. It leaves the million pairs out of the range's result, and instead passes `readLater` an
+ *    `UnreadPairs`, an object that can fetch them.
+ * 2. `sendSteps` encodes the header, and `addTxn` calls `addFields` for each of the two results.
+ * 3. The put's result is complete, and is encoded as it is. For the range, `addUnread` fetches and encodes the pairs.
+ * 4. `sendSteps` sends the encoded bytes.
  */
 export class LongResponse implements LateReader {
   private readonly etcd: Etcd
@@ -90,17 +94,16 @@ export class LongResponse implements LateReader {
    * dropped, because the call has failed or has to wait for memory.
    */
   private *addFields(result: ResponseOp): Steps<boolean> {
-    const { body } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
 
     // In a deletion's response, the count comes before the pairs. With an empty list, the codec writes only the count.
     if (result.type === 'deleteRange')
-      body.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
+      this.body.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
 
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
     if (unread === undefined) {
-      yield* body.addPairs(field, pairsIn(result), this.pace)
+      yield* this.body.addPairs(field, pairsIn(result), this.pace)
       if (result.type === 'range') this.addTotals(result)
       return true
     }
@@ -128,8 +131,8 @@ export class LongResponse implements LateReader {
     let step = reader.next()
     while (step.done !== true) {
       if (isLong()) {
-        if (!this.reserve(Infinity)) return undefined
-        yield* this.body.addPairs(field, kvs.splice(0), this.pace)
+        const hasMemory = yield* this.flushPairs(field, kvs, Infinity)
+        if (!hasMemory) return undefined
       }
       yield
       step = reader.next()
@@ -142,9 +145,15 @@ export class LongResponse implements LateReader {
       return undefined
     }
 
-    if (!this.reserve(isLong() ? Infinity : encodedBytes(kvs))) return undefined
+    const hasMemory = yield* this.flushPairs(field, kvs, isLong() ? Infinity : encodedBytes(kvs))
+    return hasMemory ? outcome : undefined
+  }
+
+  /** Reserves memory, and moves all pairs out of `kvs` into the response. Returns false if there is no memory. */
+  private *flushPairs(field: number, kvs: KeyValue[], bytesToReserve: number): Steps<boolean> {
+    if (!this.reserve(bytesToReserve)) return false
     yield* this.body.addPairs(field, kvs.splice(0), this.pace)
-    return outcome
+    return true
   }
 
   /**

@@ -31,11 +31,11 @@ const filterUnsupported: Status = { code: Code.unimplemented, message: 'RangeStr
 export class RangeStream implements StreamHandler {
   private readonly etcd: Etcd
   private readonly call: Streaming
-  /** The client's request, once it has arrived. Its `key` moves forward as parts are sent. */
-  private request: RangeRequest | undefined
-  /** The revision for the header: the store's newest when the range was counted. */
-  private headerRevision = 0
-  private keysInRange = 0
+  private hasRequest = false
+  /** What the last response says about the whole range. It is known once the range has been counted. */
+  private totals: Pick<RangeResult, 'count' | 'more' | 'revision'> = { count: 0, more: false, revision: 0 }
+  /** A request for the rest of the range, at a fixed revision. Its `key` moves forward as parts are sent. */
+  private remainingRange: RangeRequest | undefined
   private keysToSend = 0
   /** Whether the stream has paused because the client is not reading. `writable` resumes it. */
   private isCongested = false
@@ -51,12 +51,12 @@ export class RangeStream implements StreamHandler {
     const request = readRange(new RequestReader(message.slice()))
     const { etcd, call } = this
     // The method takes a single request, so any further one is ignored.
-    if (this.request !== undefined) return
+    if (this.hasRequest) return
 
     const refused = checkRange(request) ?? unsupported(request)
     if (refused !== undefined) return refuse(call, refused)
 
-    this.request = request
+    this.hasRequest = true
     // Calls back when this member's store is recent enough for the request.
     readForRange(etcd.member, call, request, () => this.countRange(request))
   }
@@ -73,20 +73,21 @@ export class RangeStream implements StreamHandler {
   }
 
   private startSending(request: RangeRequest, counted: RangeResult): void {
-    this.headerRevision = counted.revision
-    this.keysInRange = counted.count
-
     // A `limit` of 0 means no limit.
     const limit = request.limit > 0 ? request.limit : Infinity
     this.keysToSend = request.countOnly ? 0 : Math.min(counted.count, limit)
 
+    // `more` tells the client that its limit has cut the range short.
+    const more = !request.countOnly && counted.count > limit
+    this.totals = { count: counted.count, more, revision: counted.revision }
+
     // A `revision` of 0 means the newest. Replace it with a number, so that later writes do not show in later parts.
-    this.request = { ...request, revision: request.revision > 0 ? request.revision : counted.revision }
+    this.remainingRange = { ...request, revision: request.revision > 0 ? request.revision : counted.revision }
     this.readNextPart()
   }
 
   private readNextPart(): void {
-    const { call, etcd, request } = this
+    const { call, etcd, remainingRange: request } = this
     if (call.isOver || request === undefined) return
 
     // A transport without `maySend` reports congestion only through the result of `send`.
@@ -115,7 +116,7 @@ export class RangeStream implements StreamHandler {
     // Appending a zero byte gives the smallest key that is greater.
     const lastKey = part.at(-1)?.key ?? request.key
     const nextKey = Buffer.concat([lastKey, Buffer.of(0)])
-    this.request = { ...request, key: nextKey }
+    this.remainingRange = { ...request, key: nextKey }
 
     // Send one response per tick, so that other calls are served in between.
     const isWritable = this.send({ kvs: part, count: 0, more: false })
@@ -124,12 +125,8 @@ export class RangeStream implements StreamHandler {
   }
 
   private sendLastPart(kvs: readonly KeyValue[]): void {
-    const { request, keysInRange } = this
-    // `more` tells the client that its limit has cut the range short.
-    const hasLimit = request !== undefined && !request.countOnly && request.limit > 0
-    const more = hasLimit && keysInRange > request.limit
-
-    this.send({ kvs, count: keysInRange, more }, this.headerRevision)
+    const { count, more, revision } = this.totals
+    this.send({ kvs, count, more }, revision)
     this.call.end()
   }
 

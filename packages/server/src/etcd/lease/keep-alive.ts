@@ -27,7 +27,12 @@ const waitingMax = 1000
  *   term.
  * - Otherwise it performs a linearizable read, and then has the leader renew the leases.
  *
- * The transport calls the methods of `StreamHandler`, and a read calls those of `StoreContext`.
+ * Every round begins in `renew` and ends in `finishRound`, which starts the next one. In between, it takes one of these
+ * paths. The last two are also the fallback if a direct query fails.
+ *
+ *     a follower that can ask directly   `lessor.renewWithoutRead`
+ *     the leader                         `startRead`, then `readable`
+ *     any other follower                 `startRead`, then `readable`, then `askForMissing`
  */
 export class KeepAlive implements StreamHandler, StoreContext {
   private readonly etcd: Parts
@@ -47,6 +52,8 @@ export class KeepAlive implements StreamHandler, StoreContext {
     this.etcd = etcd
     this.call = call
   }
+
+  // Called by the transport
 
   message(message: Uint8Array): void {
     this.waiting.push(readLeaseId(new RequestReader(message)))
@@ -70,6 +77,8 @@ export class KeepAlive implements StreamHandler, StoreContext {
   cancelled(): void {
     for (const cancel of this.queryCancelers) cancel()
   }
+
+  // A round
 
   private startRoundIfIdle(): void {
     if (this.round.length > 0 || this.isCongested) return
@@ -117,6 +126,15 @@ export class KeepAlive implements StreamHandler, StoreContext {
     const ttls = round.map((id) => etcd.lessor.renewHere(id))
     if (ttls.includes(undefined)) this.askForMissing(ttls)
     else this.finishRound(ttls)
+  }
+
+  /** Called if the read fails. */
+  failed(failure: Failure): void {
+    failCall(this.call, failure, 'read')
+  }
+
+  applied(): void {
+    // `StoreContext` requires this method for writes, but this class only reads.
   }
 
   /** Fills the gaps in `ttls` by asking the leader to renew those leases, and then finishes the round. */
@@ -178,13 +196,5 @@ export class KeepAlive implements StreamHandler, StoreContext {
     }
 
     this.startRoundIfIdle()
-  }
-
-  applied(): void {
-    // `StoreContext` requires this method for writes, but this class only reads.
-  }
-
-  failed(failure: Failure): void {
-    failCall(this.call, failure, 'read')
   }
 }

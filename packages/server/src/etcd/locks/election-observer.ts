@@ -17,8 +17,13 @@ type Parts = Needs<'member' | 'responses' | 'access' | 'watches'>
  * was not reading.
  *
  * Each candidate has a key under the election's name, and the oldest key is the leader's. The observer has one watch at
- * a time. While there is a leader, it watches the leader's key. While there is none, it watches for the first
- * candidate.
+ * a time, on the leader's key if there is a leader, and otherwise on the whole election:
+ *
+ *     it watches           event        what it does
+ *     the whole election   a put        reports this first candidate as the leader, and watches its key from then on
+ *     the leader's key     a put        reports the new value
+ *     the leader's key     a deletion   looks for the next leader (`findLeader`)
+ *     either               compaction   starts again from the current state (`findLeader`)
  */
 export class ElectionObserver implements StreamHandler, WatchReader {
   private readonly etcd: Parts

@@ -13,6 +13,14 @@ const withdrawalRetryMs = 1000
 /** A queue with at most this many keys is cheap enough to scan at once. */
 const shortQueueKeys = 100
 
+/** The two results that a handler expects from a wait. */
+interface Waiter {
+  /** Called when the key is first in the queue. */
+  readonly onFirst: () => void
+  /** The call's error if the key is deleted before it is first. */
+  readonly lost: Status
+}
+
 /**
  * One call's place in the queue of a lock or an election.
  *
@@ -20,7 +28,12 @@ const shortQueueKeys = 100
  * lock or the leadership. Each key is attached to its client's lease, and is deleted when the lease expires.
  *
  * A handler calls `enter`, which puts the key, and then `whenFirst`, which waits for the keys before it to be deleted.
- * If the client cancels the call, the place withdraws its key.
+ * For example, if the queue is A, B, C, then C's call goes through these steps:
+ *
+ * 1. `wait` finds B right before C, and watches for the deletion of B or C.
+ * 2. B is deleted. `wait` runs again, and now watches A and C.
+ * 3. A is deleted. `wait` finds no key ahead, and `confirm` brings the store up to date.
+ * 4. `grant` checks that C still exists, and tells the client.
  *
  * A client may retry with the same lease, on this member or another, and the new call then uses the same key. That is
  * why a call that ends early often has to leave its key alone. On this member, `etcd.queues` tracks which call is the
@@ -95,12 +108,14 @@ export class QueuePlace implements WaitingCall {
 
   /** Calls `then` when the key is first in the queue. If the key is deleted before that, the call fails with `lost`. */
   whenFirst(lost: Status, then: () => void): void {
+    const waiter: Waiter = { onFirst: then, lost }
+
     // Finding the predecessor scans the whole queue, so a long queue is scanned in a later tick.
     const length = queueLength(this.etcd.member.store, this.name)
     const isShort = length <= shortQueueKeys
 
     // The store has just applied this call's write, so it is up to date, and a free lock can be granted at once.
-    if (isShort && this.predecessor() === undefined) return this.grant(lost, then)
+    if (isShort && this.predecessor() === undefined) return this.grant(waiter)
 
     const { unary } = this.call
     if (unary.cancelled) return this.withdraw()
@@ -112,21 +127,21 @@ export class QueuePlace implements WaitingCall {
     watches.waiting.add(this)
     this.etcd.leaderLoss.watch(this)
 
-    if (isShort) this.wait(lost, then)
-    else this.etcd.queues.scanLater(length, () => this.wait(lost, then))
+    if (isShort) this.wait(waiter)
+    else this.etcd.queues.scanLater(length, () => this.wait(waiter))
   }
 
   /** Checks the key's position, and does so again after each deletion of its predecessor or of the key itself. */
-  private wait(lost: Status, then: () => void): void {
+  private wait(waiter: Waiter): void {
     this.removeDeletionWatches()
     if (this.isOver) return
-    if (!this.exists()) return this.fail(lost)
+    if (!this.exists()) return this.fail(waiter.lost)
 
     const predecessor = this.predecessor()
-    if (predecessor === undefined) return this.confirm(lost, then)
+    if (predecessor === undefined) return this.confirm(waiter)
 
     const storeWatches = this.etcd.watches.watches
-    const again = (): void => this.wait(lost, then)
+    const again = (): void => this.wait(waiter)
     this.deletionWatches = [predecessor.key, this.key].map((key) => new KeyDeletion(storeWatches, key, again))
   }
 
@@ -134,23 +149,23 @@ export class QueuePlace implements WaitingCall {
    * The key is first in this member's store, but that store may lag behind, and the key's own lease may already have
    * expired. A linearizable read brings the store up to date before the lock is granted.
    */
-  private confirm(lost: Status, then: () => void): void {
+  private confirm(waiter: Waiter): void {
     const onUpToDate = (): void => {
-      if (!this.isOver) this.grant(lost, then)
+      if (!this.isOver) this.grant(waiter)
     }
     const onReadFailed = (): void => this.giveUpFirst()
     this.call.read(onUpToDate, onReadFailed)
   }
 
-  /** Called when no key is ahead in an up-to-date store. After some last checks, `then` tells the client. */
-  private grant(lost: Status, then: () => void): void {
+  /** Called when no key is ahead in an up-to-date store. After some last checks, `onFirst` tells the client. */
+  private grant({ onFirst, lost }: Waiter): void {
     if (!this.exists()) return this.fail(lost)
     const refused = this.permissionError()
     if (refused !== undefined) return this.fail(refused)
     if (this.call.unary.cancelled) return this.giveUpFirst()
 
     this.end()
-    then()
+    onFirst()
   }
 
   /**

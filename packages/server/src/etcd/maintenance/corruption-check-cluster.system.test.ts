@@ -15,6 +15,21 @@ function flipBit(store: Store): void {
   value[0] = (value[0] ?? 0) ^ 1
 }
 
+/** Damages the store of the next member that starts, after it has loaded its data and before its checker starts. */
+function flipBitAtNextStart(): void {
+  // The mock works only once, so the inner call runs the real `start`.
+  vi.spyOn(CorruptionCheck.prototype, 'start').mockImplementationOnce(async function (this: CorruptionCheck, ...all) {
+    flipBit((Reflect.get(this, 'member') as LocalMember).store)
+    return this.start(...all)
+  })
+}
+
+/** Repeats a put at the member with this number, counted from 1, until it succeeds. */
+async function putUntilAccepted(cluster: RealCluster, member: number, request: Record<string, string>): Promise<void> {
+  // Only a successful response has a header.
+  await cluster.until(async () => 'header' in (await cluster.ask(member, 'KV/Put', request)))
+}
+
 test('a member with a flipped bit stops while the others go on, and returns once its data is intact', async () => {
   const cluster = new RealCluster({ corruptCheckTime: '1s' })
   // The members do not expose their stores. This spy records the state machines that apply entries, which have them.
@@ -24,8 +39,7 @@ test('a member with a flipped bit stops while the others go on, and returns once
     await cluster.stop()
   })
   await cluster.start(3)
-  // Repeat a put until it succeeds. Only a successful response has a header.
-  await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa('key'), value: btoa('v') })))
+  await putUntilAccepted(cluster, 1, { key: btoa('key'), value: btoa('v') })
 
   // Corrupt the store of the member that applied the put last.
   const machine = applied.mock.contexts.findLast(
@@ -39,16 +53,12 @@ test('a member with a flipped bit stops while the others go on, and returns once
     'a member has diverged',
   )
 
-  // The others still accept writes. `ask` numbers the members from 1.
+  // The others still accept writes.
   const other = cluster.members.findIndex(({ running }) => running) + 1
-  await cluster.until(async () => 'header' in (await cluster.ask(other, 'KV/Put', { key: btoa('later') })))
+  await putUntilAccepted(cluster, other, { key: btoa('later') })
 
-  // The damage is still there after the first restart, as if it were in a snapshot. To imitate that, the bit is flipped
-  // again just before the checker starts. The mock works only once, so the inner call runs the real `start`.
-  vi.spyOn(CorruptionCheck.prototype, 'start').mockImplementationOnce(async function (this: CorruptionCheck, ...all) {
-    flipBit((Reflect.get(this, 'member') as LocalMember).store)
-    return this.start(...all)
-  })
+  // The damage is still there after the first restart, as if it were in a snapshot.
+  flipBitAtNextStart()
   await expect(stopped.start()).rejects.toThrow('its data is corrupt')
 
   // The second restart rebuilds the store from the intact disk.

@@ -5,7 +5,8 @@ import { temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { hexadecimal } from '../../base/identity.ts'
 
 // When a member starts a corruption check, and how it hashes its store for one. `CheckedMember` is one of three voters,
-// on fake timers. It starts as the leader, with one key at revision 2. `requests` lists the checks that were requested.
+// on fake timers. It starts as the leader, with one key at revision 2. `requests` lists the checks that were requested,
+// and `proposed` has all requests and reports of hashes that its store has applied.
 
 test('the leader starts periodic checks, and a follower only if none has come', async () => {
   using folder = temporaryFolder()
@@ -17,7 +18,7 @@ test('the leader starts periodic checks, and a follower only if none has come', 
   await vi.advanceTimersByTimeAsync(10_000)
   expect(local.requests).toHaveLength(1)
 
-  // As a follower, it waits for one and a half intervals.
+  // Member 2 takes over. A follower waits for one and a half intervals, so the next check comes after 15 seconds.
   local.replica.leader = hexadecimal(2n)
   await vi.advanceTimersByTimeAsync(12_000)
   expect(local.requests).toHaveLength(1)
@@ -37,7 +38,7 @@ test('the hash is of the state at the request, takes many ticks, and releases th
   const step = vi.spyOn(StateHash.prototype, 'step')
   onTestFinished(() => step.mockRestore())
 
-  // The second request ends the first check. The store then changes, before any hashing has been done.
+  // Checks 5 and 6 are requested, and the second ends the first. The store then changes, before any hashing is done.
   for (const check of [5n, 6n]) store.apply({ type: 'hashRequest', check })
   store.apply(putOf(key, key))
   store.apply({ type: 'compact', revision: store.revision, physical: false })

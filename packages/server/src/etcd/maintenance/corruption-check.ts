@@ -1,9 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Halt, Logger, NodeId } from 'synod/internal/core'
 import { readContact } from 'synod/internal/member'
-import { startInterval, syncDirectory, withResolvers } from 'synod/internal/runtime'
+import { startInterval } from 'synod/internal/runtime'
 import { StateHash } from 'synod/internal/store'
 import type { HashReportOperation, HashRequestOperation, StoreObserver } from 'synod/internal/store'
 import { type CorruptionCheckSettings } from '../../config/corruption-checks.ts'
@@ -11,7 +9,7 @@ import { messageOf } from '../../base/exit.ts'
 import { hexadecimal } from '../../base/identity.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import type { LocalMember } from '../local-member.ts'
-import { markerFile } from './failed-check.ts'
+import { CorruptionBar } from './corruption-bar.ts'
 import { HashComparison, isSame, type HashResult } from './hash-comparison.ts'
 
 const tickMs = 200
@@ -51,7 +49,7 @@ export class CorruptionCheck implements StoreObserver {
   differing = 0
   private readonly member: LocalMember
   private readonly settings: CorruptionCheckSettings
-  private readonly directory: string
+  private readonly bar: CorruptionBar
   private running: Running | undefined
 
   // The state of the latest check.
@@ -72,17 +70,10 @@ export class CorruptionCheck implements StoreObserver {
   /** Whether this member has proposed a `hashRequest` that has no outcome yet. */
   private isRequesting = false
 
-  // What decides when a barred member may serve clients again.
-
-  /** Set only while this member is barred. Calling it lets `start` resolve. */
-  private liftBar: (() => void) | undefined
-  /** Whether a `hashRequest` that this process proposed has been applied. Checks from then on are not replayed ones. */
-  private hasOwnRequestApplied = false
-
   constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
     this.member = member
     this.settings = config.corruptionChecks
-    this.directory = config.directory
+    this.bar = new CorruptionBar(config.directory)
   }
 
   /** Resolves when the member may serve clients: at once, unless it has failed its last check. */
@@ -96,16 +87,13 @@ export class CorruptionCheck implements StoreObserver {
     // A check at startup needs something to compare: other members, and a store that is not empty (revision 1).
     this.wantsCheckNow = this.settings.atStartup && hasPeers && this.member.store.revision > 1
 
-    const hasFailedBefore = existsSync(join(this.directory, markerFile))
-    if (!hasFailedBefore) return
+    if (!this.bar.isMarked()) return
     log.warn(`this member failed its last corruption check, and serves no clients until it passes one: ${advice}`)
 
-    const { promise, resolve } = withResolvers<void>()
-    this.liftBar = resolve
     this.wantsCheckNow = true
-    await promise
+    await this.bar.waitUntilLifted()
 
-    rmSync(join(this.directory, markerFile), { force: true })
+    this.bar.unmark()
     log.info("this member's data matches that of the majority again")
   }
 
@@ -161,8 +149,7 @@ export class CorruptionCheck implements StoreObserver {
     if (isHashing) return false
 
     const elapsed = performance.now() - this.hashedAt
-    const isBarred = this.liftBar !== undefined
-    if (isBarred) return elapsed >= retryMs
+    if (this.bar.isWaiting) return elapsed >= retryMs
 
     const { leading } = this.member.replica.status
     const intervalMs = this.settings.intervalMs * (leading ? 1 : followerDelay)
@@ -179,7 +166,7 @@ export class CorruptionCheck implements StoreObserver {
     }
     const applied = (): void => {
       this.wantsCheckNow = false
-      this.hasOwnRequestApplied = true
+      this.bar.ownRequestApplied()
       done()
     }
 
@@ -236,12 +223,7 @@ export class CorruptionCheck implements StoreObserver {
   /** Called when a majority has the same hash as this member. */
   private pass(comparison: HashComparison): void {
     this.passedAt = comparison.beganAt
-
-    // After a restart, the member replays old checks from its log. Passing one of those says nothing about its current
-    // data. A check is known to be new only once a request from this process has been applied.
-    if (!this.hasOwnRequestApplied) return
-    this.liftBar?.()
-    this.liftBar = undefined
+    this.bar.checkPassed()
   }
 
   /** Called when a majority agrees on another hash than this member's. */
@@ -249,8 +231,7 @@ export class CorruptionCheck implements StoreObserver {
     this.stop()
     const finding = `it has ${describe(own)}, but the majority has ${describe(majority)}`
     try {
-      writeFileSync(join(this.directory, markerFile), `${finding}\n`, { mode: 0o600 })
-      syncDirectory(this.directory)
+      this.bar.mark(finding)
     } catch (error) {
       log.error(`cannot record the failed corruption check, so do not restart this member: ${messageOf(error)}`)
     }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { Code, type StreamHandler, type Streaming } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { decode, write } from '../../proto/codec.ts'
@@ -8,15 +7,14 @@ import { refuse } from '../failures.ts'
 import type { Status } from '../statuses.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 import { etcdClusterVersion } from '../../base/version.ts'
+import { SnapshotPieces } from './snapshot-pieces.ts'
 import { snapshotQueueOf, type SnapshotQueue } from './snapshot-queue.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access'>
 
 /** The protobuf field number of `SnapshotResponse.blob`. */
 const blobField = 3
-/** The size of one response's blob, as in etcd. */
-const pieceBytes = 32 * 1024
-/** Pieces to send per tick. Other calls are served in between. */
+/** Each response has one piece of the database. This many are sent per tick. Other calls are served in between. */
 const piecesPerTick = 8
 /** A call ends if its client reads nothing for this long, because an open snapshot keeps compacted data in memory. */
 const stallTimeoutMs = 60_000
@@ -51,16 +49,12 @@ export class SnapshotStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
   private readonly queue: SnapshotQueue
-  private readonly hash = createHash('sha256')
   /** Set while the database is open. */
   private database: StoreDatabase | undefined
-  /** Bytes that were read from the database but not sent yet. */
-  private unsent: Uint8Array = new Uint8Array(0)
-  private sentBytes = 0
+  /** Set when the database has been prepared, which ends phase 3. */
+  private pieces: SnapshotPieces | undefined
   private hasRequest = false
   private isScheduled = false
-  /** Whether phase 3 is over. */
-  private isPrepared = false
   /** Whether the client has stopped reading its responses. */
   private isCongested = false
   /** Ends the call if the client stays congested for too long. */
@@ -115,47 +109,35 @@ export class SnapshotStream implements StreamHandler {
   }
 
   private step(): void {
-    const { database } = this
+    const { database, pieces } = this
     if (database === undefined) return
 
-    if (this.isPrepared) {
-      const isComplete = this.sendPieces(database)
-      if (isComplete) return this.finish()
-    } else {
+    if (pieces === undefined) {
       // Each call does one step of the preparation, and the last returns true.
-      this.isPrepared = database.prepare()
+      const isPrepared = database.prepare()
+      if (isPrepared) this.pieces = new SnapshotPieces(database)
+    } else {
+      const isComplete = this.sendPieces(pieces)
+      if (isComplete) return this.finish(pieces)
     }
 
     if (!this.isCongested) this.schedule()
   }
 
   /** Sends the pieces for one tick. Returns true if it has reached the end of the database. */
-  private sendPieces(database: StoreDatabase): boolean {
+  private sendPieces(pieces: SnapshotPieces): boolean {
     for (let i = 0; i < piecesPerTick && !this.isCongested; i++) {
-      const piece = this.takePiece(database)
-      if (piece.length === 0) return true
-
-      this.hash.update(piece)
-      this.sentBytes += piece.length
-      this.send(piece, database.size - this.sentBytes)
+      const piece = pieces.take()
+      if (piece === undefined) return true
+      this.send(piece, pieces.remainingBytes)
     }
     return false
   }
 
-  /** Returns the next piece of at most `pieceBytes`. An empty piece means the end of the database. */
-  private takePiece(database: StoreDatabase): Uint8Array {
-    // At the end of the database, `next` returns undefined, and `unsent` stays empty.
-    if (this.unsent.length === 0) this.unsent = database.next() ?? this.unsent
-
-    const piece = this.unsent.subarray(0, pieceBytes)
-    this.unsent = this.unsent.subarray(pieceBytes)
-    return piece
-  }
-
   /** Sends the SHA-256 as the last blob, with no bytes remaining, and ends the call. */
-  private finish(): void {
+  private finish(pieces: SnapshotPieces): void {
     this.close()
-    this.send(this.hash.digest(), 0)
+    this.send(pieces.checksum(), 0)
     // If the client is congested, `send` has just started the timer, but there is nothing left to wait for.
     clearTimeout(this.stallTimer)
     this.call.end()
@@ -199,6 +181,7 @@ export class SnapshotStream implements StreamHandler {
   private close(): void {
     this.database?.close()
     this.database = undefined
+    this.pieces = undefined
     this.queue.leave(this)
   }
 }

@@ -3,7 +3,8 @@ import { alarmTypes } from 'synod/internal/store'
 import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fixtures/etcd/small-quota-node.ts'
 
 // When the `SpaceKeeper` clears a NOSPACE alarm, and when it does not. The node in these tests has a quota of 100,000
-// bytes, and its keeper does its periodic work only in `tickKeeper`.
+// bytes, and its keeper does its periodic work only in `tickKeeper`. Every put overwrites the same key, so the store
+// grows by its history, and `compactAll` frees all values but the last.
 
 test('a compaction frees space, and the alarm clears by itself', async () => {
   const { putBytes, putUntilRejected, compactAll, tickKeeper, activeAlarms } = await startSmallQuotaNode()
@@ -79,6 +80,9 @@ test('only the leader clears the alarm of an absent member', async () => {
 
 test('the leader clears the alarm of an absent member, although its own last alarm came at a lower usage', async () => {
   const { node, putBytes, compactAll, tickKeeper, activeAlarms } = await startSmallQuotaNode()
+  // A member keeps its own alarm until the store is smaller than when it raised it. That rule must not apply to the
+  // alarms of others.
+  //
   // One large write raises the leader's alarm while the store is nearly empty. A compaction then clears it.
   await putBytes(5000)
   await putBytes(1)

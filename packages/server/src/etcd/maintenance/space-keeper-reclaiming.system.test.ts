@@ -3,7 +3,15 @@ import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fix
 import { StoreDatabase } from '../../snapshots/store-database.ts'
 
 // A compaction only makes old revisions obsolete. The `SpaceKeeper`'s periodic tick then reclaims their memory, unless a
-// backup is reading the store. An open `StoreDatabase` is such a backup. The tests tick the keeper themselves.
+// backup is reading the store. An open `StoreDatabase` is such a backup. The quota is 100,000 bytes.
+//
+// The keeper's timer is off. `keeper.tick` does its periodic work once, and `tickKeeper` also waits for any change of
+// the alarm. `putBytes(n)` overwrites one key with a value of n bytes, and `growFarBeyondQuota` fills the store to 9 MB.
+
+/** Lets the event loop run for long enough that the keeper finishes the steps that it has begun. */
+async function finishReclaiming(): Promise<void> {
+  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+}
 
 test('compacted memory is reclaimed even if no further command arrives', async () => {
   const { store, keeper, putBytes, growFarBeyondQuota, compactAll, tickKeeper, activeAlarms } =
@@ -21,7 +29,7 @@ test('compacted memory is reclaimed even if no further command arrives', async (
   keeper.tick()
   expect(before - store.log.count).toBeLessThanOrEqual(2 * 1024)
 
-  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  await finishReclaiming()
   expect(store.sizeBytes).toBeLessThan(1000)
 
   await tickKeeper()
@@ -78,7 +86,7 @@ test('memory is reclaimed if a backup ends while a large compaction is being mea
 
   backup.close()
   keeper.tick()
-  for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+  await finishReclaiming()
 
   expect(store.sizeBytes).toBeLessThan(1000)
 })

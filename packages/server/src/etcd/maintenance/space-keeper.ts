@@ -7,6 +7,7 @@ import type { Status } from '../statuses.ts'
 import type { LocalMember } from '../local-member.ts'
 import { MemoryRelease } from './memory-release.ts'
 import { QuotaUsage } from './quota-usage.ts'
+import { Reclaimer } from './reclaimer.ts'
 import { describeMemoryShortage, describeQuotaShortage } from './shortage-reasons.ts'
 
 type Write = PutRequest | TxnRequest | LeaseGrantOperation
@@ -14,11 +15,6 @@ type Limits = Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>
 
 /** How often to check whether space is available again. */
 const tickMs = 500
-/**
- * The store frees a little compacted memory after each command. Commands may be rare, so this class frees memory too,
- * in steps of this many pages. A page holds up to 1,024 revisions.
- */
-const pagesPerStep = 2
 /** The alarm clears only when this share of the quota is free. Otherwise every other put would raise it again. */
 const freeShare = 1 / 16
 /**
@@ -38,7 +34,12 @@ const copiedBytesPerTick = 64 * 1024 * 1024
  *   writes. V8 aborts a process whose heap is full, and would do so again at every restart.
  *
  * A member clears its alarm when a compaction has freed enough space. The leader also clears the alarms of other
- * members, since those may be gone. An alarm that was raised manually must be cleared manually.
+ * members, since those may be gone. It does not know their limits, so each alarm carries a `quotaBytes`:
+ *
+ *     why the alarm was raised   its `quotaBytes`                    when the leader clears it
+ *     the quota was reached      the quota of that member            once the store is well below that size
+ *     memory ran out             the store's size when it happened   once the store is well below that size
+ *     an operator raised it      0                                   never: it must be cleared manually
  */
 export class SpaceKeeper {
   private readonly member: LocalMember
@@ -47,9 +48,8 @@ export class SpaceKeeper {
   private readonly self: bigint
   private readonly memoryRelease = new MemoryRelease()
   private readonly usage: QuotaUsage
+  private readonly reclaimer: Reclaimer
   private timer: NodeJS.Timeout | undefined
-  /** Set while another step of `reclaim` is scheduled. */
-  private nextReclaim: NodeJS.Immediate | undefined
   private log: Logger | undefined
   /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
@@ -65,6 +65,7 @@ export class SpaceKeeper {
     this.member = member
     this.limits = limits
     this.usage = new QuotaUsage(member, limits.quotaBytes)
+    this.reclaimer = new Reclaimer(member, this.usage)
     this.self = BigInt(`0x${member.identity.self}`)
   }
 
@@ -76,8 +77,7 @@ export class SpaceKeeper {
 
   stop(): void {
     clearInterval(this.timer)
-    clearImmediate(this.nextReclaim)
-    this.nextReclaim = undefined
+    this.reclaimer.stop()
   }
 
   /**
@@ -150,8 +150,6 @@ export class SpaceKeeper {
     const shortage = this.memoryShortage()
     this.log?.warn(`NOSPACE: all members reject writes: ${shortage ?? this.quotaText()}`)
 
-    // The leader may have to clear this alarm, and does not know this member's limits. So the alarm carries a quota.
-    // The leader clears the alarm once the store is well below that quota.
     let { quotaBytes } = this.limits
     if (shortage === undefined) {
       this.bytesAtAlarm = this.usage.bytes
@@ -169,7 +167,7 @@ export class SpaceKeeper {
   tick(): void {
     const { store } = this.member
     this.copiedBytes = 0
-    if (this.nextReclaim === undefined) this.reclaim()
+    this.reclaimer.run()
     this.memoryRelease.check(store.sizeBytes)
 
     // A member that repairs a damaged log may have had to discard its store. Until it has caught up again, the store's
@@ -181,19 +179,6 @@ export class SpaceKeeper {
 
     const clearable = store.alarms.list.find((active) => active.alarm === alarmTypes.noSpace && this.mayClear(active))
     if (clearable !== undefined) this.propose('clear', clearable)
-  }
-
-  /**
-   * Frees the revisions that a compaction has made obsolete. Each call does one step, and schedules the next.
-   *
-   * Nothing can be freed while a reader, such as a backup, has pinned the revision log. The steps then only measure the
-   * obsolete revisions, which do not count against the quota. After that they stop, until a later `tick`.
-   */
-  private reclaim(): void {
-    const { store } = this.member
-    // `measure` and `reclaim` each return true if they have more to do.
-    const hasMore = this.usage.measure() || (store.reclaim(pagesPerStep) && !store.log.pinned)
-    this.nextReclaim = hasMore ? setImmediate(() => this.reclaim()) : undefined
   }
 
   /** Whether this member may clear a NOSPACE alarm now. */

@@ -33,6 +33,7 @@ async function watchDeletion({ bytesMax, ...options }: Partial<WatchCreate> & { 
 const received = ({ sent }: SlowCall): string[] =>
   sent.flatMap(({ events }) => events.map(({ kv }) => Buffer.from(kv.key).toString()))
 
+// With the previous values, the deletion's events have over 3 MB. A fragment holds about 2 MB, so it takes two.
 // `fragment` says whether the client accepts fragments. In a response, that field means that more fragments follow.
 test.each([
   { fragment: false, moreFollows: [false] },

@@ -1,5 +1,4 @@
 import type { StreamHandler, Streaming } from 'synod/internal/grpc'
-import { startInterval } from 'synod/internal/runtime'
 import { refuseReading } from 'synod/internal/store'
 import type { Watches } from 'synod/internal/store'
 import { readWatchRequest, RequestReader, watchFilters, writeWatchAnswer } from 'synod/internal/wire'
@@ -12,6 +11,7 @@ import { serverStopped } from '../statuses.ts'
 import { ClientWatch, noId, type ResponseLimits } from './client-watch.ts'
 import type { OpenWatch } from './member-watches.ts'
 import { authorizeWatch, cancelReasonOf, isStoreError, watchedKeysOf } from './watch-permissions.ts'
+import { WatchProgress } from './watch-progress.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'watches'>
 
@@ -29,23 +29,23 @@ const firstKey = Uint8Array.of(0)
  * One stream of Watch/Watch. On it, the client creates and cancels any number of watches, and asks for progress.
  *
  * Events are not queued. While the client is not reading, its watches fall behind, and later read what they have missed
- * from the store's history. A progress response says that the client has received all events up to its revision.
+ * from the store's history.
+ *
+ * Each watch has two sides. The store's `Watch` finds the events, and a `ClientWatch` encodes them and calls `send`.
  */
 export class WatchStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
   private readonly clientWatches = new Map<bigint, ClientWatch>()
   private nextId = 0n
-  /** Whether a progress request is waiting for the stream's watches to catch up. */
-  private owesProgress = false
-  /** The timer for progress notifications. It starts with the first watch that asks for them. */
-  private progressTimer: NodeJS.Timeout | undefined
+  private readonly progress: WatchProgress
   /** Whether the client has stopped reading its responses. */
   isCongested = false
 
   constructor(etcd: Parts, call: Streaming) {
     this.etcd = etcd
     this.call = call
+    this.progress = new WatchProgress(etcd, this, this.clientWatches)
     if (etcd.watches.isStopped) {
       refuse(call, serverStopped)
       return
@@ -74,10 +74,12 @@ export class WatchStream implements StreamHandler {
     const request = readWatchRequest(new RequestReader(message))
     if (request?.type === 'create') this.create(request)
     else if (request?.type === 'cancel') this.cancel(request.watchId)
-    else if (request?.type === 'progress') {
-      this.owesProgress = true
-      this.answerProgressRequest()
-    }
+    else if (request?.type === 'progress') this.progress.request()
+  }
+
+  /** Called by the member after each delivery of events, which may have let the watches catch up. */
+  answerProgressRequest(): void {
+    this.progress.answerRequest()
   }
 
   /**
@@ -102,7 +104,7 @@ export class WatchStream implements StreamHandler {
   }
 
   private close(): void {
-    clearInterval(this.progressTimer)
+    this.progress.stop()
     this.etcd.watches.streams.delete(this)
     for (const clientWatch of this.clientWatches.values()) this.remove(clientWatch)
   }
@@ -156,7 +158,7 @@ export class WatchStream implements StreamHandler {
 
     clientWatch.id = hasClientChosenId ? request.watchId : this.allocateId()
     this.clientWatches.set(clientWatch.id, clientWatch)
-    if (request.progressNotify) this.progressTimer ??= this.startProgressTimer()
+    if (request.progressNotify) this.progress.startNotifying()
     this.answer({ watchId: clientWatch.id, created: true })
   }
 
@@ -206,47 +208,10 @@ export class WatchStream implements StreamHandler {
     this.send({ watchId: id, canceled: true, compactRevision }, noRevision)
   }
 
-  // Progress
-
-  /**
-   * Responds to a waiting progress request if every watch on the stream has caught up. A stream without watches has no
-   * progress to report, and the request keeps waiting.
-   */
-  answerProgressRequest(): void {
-    if (!this.owesProgress || this.isCongested || this.clientWatches.size === 0) return
-
-    for (const clientWatch of this.clientWatches.values()) if (!this.isCurrent(clientWatch)) return
-    this.owesProgress = false
-    this.answer({ watchId: noId })
-  }
-
-  /** Whether the watch has been sent all its events up to the store's newest revision. */
-  private isCurrent({ storeWatch }: ClientWatch): boolean {
-    return storeWatch !== undefined && this.storeWatches.isCurrent(storeWatch)
-  }
-
-  /** Adds jitter, so that a member's streams do not all send at once. */
-  private startProgressTimer(): NodeJS.Timeout {
-    const interval = this.etcd.config.watchProgressInterval * (1 + Math.random() / 10)
-    return startInterval(() => this.notifyProgress(), interval)
-  }
-
-  /** Sends a progress notification for each watch that asked for them, and has had no events since the last tick. */
-  private notifyProgress(): void {
-    for (const clientWatch of this.clientWatches.values()) {
-      if (!clientWatch.progressNotify) continue
-
-      // A notification claims that all events so far were sent, so a watch that is behind gets none.
-      const isDue = !clientWatch.hadEvents && !this.isCongested
-      if (isDue && this.isCurrent(clientWatch)) this.answer({ watchId: clientWatch.id })
-      clientWatch.hadEvents = false
-    }
-  }
-
   // Responses
 
   /** Sends a response without events. Its header has the store's newest revision. */
-  private answer(answer: WatchAnswer): void {
+  answer(answer: WatchAnswer): void {
     this.send(answer, this.etcd.member.store.revision)
   }
 

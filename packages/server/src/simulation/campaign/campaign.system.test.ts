@@ -26,6 +26,7 @@ async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUs
   const { failure } = await simulateSeed(setup, seed)
 
   expect(failure).toBeUndefined()
+  // A run that checks nothing has no failure either, so make sure that the clients were active.
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
   expect(counts.get('responses to watches at one member')).toBeGreaterThan(50)
   expect(counts.has('calls after a revocation')).toBe(hasUsers)
@@ -62,7 +63,8 @@ test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
 })
 
 test('a value may cross a link twice if a member with a higher priority takes over', async () => {
-  // In this seed, the leadership moves during the burst of large values.
+  // The campaign writes a burst of large values, and demands that each crosses a link only once. In this seed, a
+  // follower takes over during the burst. It may first forward a value to the old leader, and then replicate it there.
   const seed = 1_963_000_094
   const counts = new Map<string, number>()
   // The burst is part of the preparation, so the scenario after it is left out.

@@ -49,20 +49,28 @@ export class Health {
 
     // A healthy majority does not help if the leader is slow. Such a leader does not step down, because it cannot tell
     // whether the others are fast enough to elect a successor.
-    if (this.slowMembers(since).some((name) => this.world.hasLed(name, since))) return false
+    if (this.slowMembers(since).some((name) => this.world.leadership.hasLed(name, since))) return false
 
-    const unhealthy = new Set<string>()
-    for (const { target, peer } of faults) {
-      const isOnLinkToOtherClient = peer !== undefined && peer.name !== client && !this.isMember(peer.name)
-      if (isOnLinkToOtherClient) continue
-
-      // Only one end of a faulty link is counted as unhealthy, because a majority without that member does not need
-      // the link. We choose the target, or the peer if the target is another client's process.
-      if (this.isMember(target.name)) unhealthy.add(target.name)
-      else if (peer !== undefined) unhealthy.add(peer.name)
-    }
-
+    const unhealthy = new Set(faults.map((fault) => this.hostToAvoid(fault, client)))
     return members.filter((name) => !unhealthy.has(name)).length > members.length / 2
+  }
+
+  /**
+   * The host that a healthy majority must do without because of this fault, if any. For a faulty link, one of its ends
+   * is enough, because a majority without that member does not need the link.
+   *
+   *     target           peer             host to avoid
+   *     m1               none             m1
+   *     m1               m2 or `client`   m1
+   *     another client   m1               m1
+   *     another client   none             none
+   *     m1               another client   none
+   */
+  private hostToAvoid({ target, peer }: FaultRecord, client: string): string | undefined {
+    const isOnLinkToOtherClient = peer !== undefined && peer.name !== client && !this.isMember(peer.name)
+    if (isOnLinkToOtherClient) return undefined
+
+    return this.isMember(target.name) ? target.name : peer?.name
   }
 
   /**

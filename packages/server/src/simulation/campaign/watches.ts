@@ -1,31 +1,20 @@
 import { Compacted, Rejected } from '@synod/client'
-import type { Change, Client } from '@synod/client'
-import { nativeChecksum } from 'synod/internal/runtime'
 import { settleMs } from './health.ts'
 import { think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
+import {
+  checkAcknowledgedWritesArePresent,
+  checkRejectedWritesAreAbsent,
+  readHistory,
+  writeOf,
+  type Write,
+} from './write-history.ts'
 
-// The workload of `synod simulate server` that watches keys with Synod's client, and the checks of the store's history.
-// Other workloads write the keys under `kv/`, and list their acknowledged writes in `trial.writes`. A watch counts as
-// stuck if it has missed one of those for `settleMs`, the time that a failover may take.
+// The workload of `synod simulate server` that watches keys with Synod's client. Other workloads write the keys under
+// `kv/`, and list their acknowledged writes in `trial.writes`. A watch counts as stuck if it has missed one of those
+// for `settleMs`, the time that a failover may take.
 //
 // `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
-
-/** A put or a deletion, in the form in which the simulation records it. */
-interface Write {
-  readonly revision: number
-  readonly key: string
-  /** The checksum of the value, or undefined for a deletion. */
-  readonly checksum: number | undefined
-}
-
-function checksumOf(value: string): number {
-  return nativeChecksum(Buffer.from(value))
-}
-
-function writeOf({ type, modRevision, key, value }: Change): Write {
-  return { revision: modRevision, key, checksum: type === 'put' ? checksumOf(value) : undefined }
-}
 
 function writeText({ revision, key, checksum }: Write): string {
   return `${key} at revision ${revision} with checksum ${checksum}`
@@ -111,44 +100,9 @@ export class ChangeWatcher {
     }
   }
 
-  /** The revision of the last compaction, or 0 if there was none. A watch from revision 1 fails with that number. */
-  private async findCompactedRevision(client: Client): Promise<number> {
-    const watch = client.watch({ prefix: 'kv/' }, { from: 1 })
-    try {
-      await watch.next()
-      await watch.return()
-      return 0
-    } catch (error) {
-      if (error instanceof Compacted && this.trial.mayBeCompacted) return error.oldest
-      throw error
-    }
-  }
-
-  /** All writes under `kv/` that the store has ever applied. */
-  private async readHistory(): Promise<readonly Write[]> {
-    await using client = this.trial.connect()
-    // A watch never ends by itself. This write marks the point at which the history is complete.
-    const endMarker = await client.put('kv/end', '')
-    const compactedRevision = await this.findCompactedRevision(client)
-    const firstKept = compactedRevision + 1
-
-    // The store no longer has the compacted revisions, so those come from the simulation's own record.
-    const history: Write[] = []
-    for (let revision = 1; revision < firstKept; revision++) {
-      for (const { key, checksum } of this.trial.world.site.history.changesAt(revision))
-        if (key.startsWith('kv/')) history.push({ revision, key, checksum })
-    }
-
-    for await (const { changes, revision } of client.watch({ prefix: 'kv/' }, { from: firstKept })) {
-      history.push(...changes.map(writeOf))
-      if (revision >= endMarker.revision) break
-    }
-    return history
-  }
-
   /** Compares the store's history with the outcomes of the writes, and with what the watch has seen. */
   async check(): Promise<void> {
-    const history = await this.readHistory()
+    const history = await readHistory(this.trial)
     checkRejectedWritesAreAbsent(this.trial, history)
     checkAcknowledgedWritesArePresent(this.trial, history)
     this.checkSeenMatches(history)
@@ -169,22 +123,4 @@ export class ChangeWatcher {
         `saw ${seen[differsAt]}, not ${expected[differsAt]}`,
       )
   }
-}
-
-/** Every write has a value of its own, so a value's checksum identifies the write. */
-function checkRejectedWritesAreAbsent(trial: Trial, history: readonly Write[]): void {
-  for (const value of trial.rejectedValues) {
-    trial.markInForce('a rejected write is never applied')
-    const rejectedChecksum = checksumOf(value)
-    const applied = history.find(({ checksum }) => checksum === rejectedChecksum)
-    if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
-  }
-}
-
-function checkAcknowledgedWritesArePresent(trial: Trial, history: readonly Write[]): void {
-  if (trial.writes.length > 0) trial.markInForce('an acknowledged write is never lost')
-
-  const revisions = new Set(history.map(({ revision }) => revision))
-  const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
-  if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
 }

@@ -10,7 +10,8 @@ import { srikanthToueg } from './srikanth-toueg.ts'
 // with those that other checkers published for the same models.
 
 const file = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
-// The rows of published counts. `reproduced` is false for one that no second program has confirmed.
+// Each row has a model's `distinct` states, and perhaps the states `generated` with repeats, and the search's `depth`.
+// `reproduced` is false for a row that no second program has confirmed.
 const rows = (JSON.parse(readFileSync(file, 'utf8')) as Published[]).filter(({ reproduced }) => reproduced !== false)
 
 /** These take over a second or gigabytes of memory, so only `npm run explore:counts` runs them. */
