@@ -7,7 +7,7 @@
 export { keepApart, roundsWithConfirmation } from '../lab/ben-or/common-coin-schedulers.ts'
 export { expectedRounds, roundsAgainstTheWorst } from '../lab/ben-or/worst-scheduler.ts'
 export type { KeptApart } from '../lab/ben-or/common-coin-schedulers.ts'
-export type { EngineNode } from '../lab/log-engine/suite/engine-world.ts'
+export type { EngineNode } from '../lab/log-engine/suite/engine-member.ts'
 export type { Claim, LogEngineSuiteOptions } from '../lab/log-engine/suite/log-engine-suite.ts'
 export { doubleSpendSucceeds, type DoubleSpendAttack } from '../lab/proof-of-work/double-spend-race.ts'
 export type { ManualEnvironment } from '../testing/manual-environment.ts'

@@ -52,7 +52,8 @@ class Forgetful extends BenOr {
 
   override start(): void {
     super.start()
-    // `propose` sets the node's input. It is 1 unless the node has restored a vote of its own (`said`).
+    // `propose` sets the node's input, and is unrelated to the proposals above. It is ignored if the node has restored
+    // a vote of its own (`said`), so in effect all nodes begin with 1.
     this.propose(this.state.said.length === 0 ? 1 : 0)
   }
 }
@@ -63,6 +64,7 @@ test('forgetting a proposal at a restart is detected', () => {
 
   const { findings } = search(new ActorSpace({ ...benOrModel({ ...small, crashes: 1 }), make }))
 
+  // The violated rule is that a vote which another node has counted must be in its sender's durable state.
   expect(findings.find(({ kind }) => kind === 'always')?.property).toBe('durable before sent')
 })
 

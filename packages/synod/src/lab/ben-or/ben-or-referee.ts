@@ -3,7 +3,6 @@ import {
   commonCoin,
   roundsKeptAhead,
   type BenOrOptions,
-  type Bit,
   type Choice,
   type Decided,
   type Durable,
@@ -13,8 +12,8 @@ import {
 } from '../../protocols/ben-or/index.ts'
 import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
-
-const bits: readonly Bit[] = [0, 1]
+import { PaperRules } from './paper-rules.ts'
+import { exchangeKey, ReceivedVotes } from './received-votes.ts'
 
 /**
  * Watches one honest node of Ben-Or's randomized consensus in a simulation, and checks that each of its votes and
@@ -31,18 +30,13 @@ const bits: readonly Bit[] = [0, 1]
  *    only if the nodes share a common coin, and its option `confirmed` is set.
  *
  * After the last exchange, a node decides a bit, adopts a bit, or tosses a coin, and begins the next round.
- *
- * The thresholds are written here as the paper's inequalities, so that they share no code with the protocol.
  */
 export class BenOrReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
-  private readonly n: number
   private readonly options: BenOrOptions
+  private readonly rules: PaperRules
   private readonly check: Check
-  /** The first vote that the node has received from each sender, by exchange and round. */
-  private readonly receivedVotes = new Map<string, Map<NodeId, Choice>>()
-  /** The first decision that each sender has announced. */
-  private readonly announcedDecisions = new Map<NodeId, Decided>()
+  private readonly inbox = new ReceivedVotes()
   /** The node's stored votes, by exchange and round. */
   private readonly ownVotes = new Map<string, Choice>()
   /** The round of the node's last vote, or 0 before its first. */
@@ -55,8 +49,8 @@ export class BenOrReferee implements Referee<Message, Durable> {
 
   constructor(id: NodeId, n: number, options: BenOrOptions, check: Check) {
     this.id = id
-    this.n = n
     this.options = options
+    this.rules = new PaperRules(n, options)
     this.check = check
   }
 
@@ -71,16 +65,12 @@ export class BenOrReferee implements Referee<Message, Durable> {
     // A `missing` message only asks for votes to be repeated.
     if (message.type === 'missing') return
     if (message.type === 'decided') {
-      if (!this.announcedDecisions.has(from)) this.announcedDecisions.set(from, message)
+      this.inbox.addDecision(message, from)
       return
     }
     // The node discards votes from rounds that are too far ahead, so they must not count here either.
     if (message.round > this.round + roundsKeptAhead) return
-
-    const key = keyOf(message.type, message.round)
-    const votes = this.receivedVotes.get(key) ?? new Map<NodeId, Choice>()
-    this.receivedVotes.set(key, votes)
-    if (!votes.has(from)) votes.set(from, message.value)
+    this.inbox.addVote(message, from)
   }
 
   /** Called when the node draws a random number, which it does only to toss its coin. */
@@ -104,7 +94,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
     if (message.type === 'missing' || message.type === 'decided') return
 
     const { type, round, value } = message
-    if (this.ownVotes.get(keyOf(type, round)) !== value)
+    if (this.ownVotes.get(exchangeKey(type, round)) !== value)
       this.check.fail(`${this.id} sends "${type} ${value}" in round ${round}, which it has not stored`)
   }
 
@@ -115,7 +105,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
       return
     }
 
-    this.ownVotes.set(keyOf(record.type, record.round), record.value)
+    this.ownVotes.set(exchangeKey(record.type, record.round), record.value)
     this.round = record.round
     this.waitsFor = record.type
   }
@@ -128,8 +118,8 @@ export class BenOrReferee implements Referee<Message, Durable> {
     const { id, round, waitsFor } = this
     if (round === 0 || this.mayStop()) return
 
-    const votes = this.votesIn(waitsFor, round)
-    if (votes.length >= this.n - this.options.f)
+    const votes = this.inbox.votesIn(waitsFor, round)
+    if (this.rules.completeAnExchange(votes))
       this.check.fail(`${id} has ${votes.length} votes of type ${waitsFor} in round ${round}, but does not go on`)
   }
 
@@ -140,14 +130,12 @@ export class BenOrReferee implements Referee<Message, Durable> {
 
     // In later rounds, the others count the node's decision as its vote. So its work is done once it has cast its
     // proposal in the round of the decision. (With Byzantine faults, the proposal is a round's last exchange.)
-    if (this.ownVotes.has(keyOf('proposal', decision.round))) return true
+    if (this.ownVotes.has(exchangeKey('proposal', decision.round))) return true
 
     // It may also stop once 2f other nodes announce the same decision. With this node, at least f + 1 of the announcers
     // are then honest, which makes every node decide. If there can be no liars, its own announcement is enough.
-    const agreeing = [...this.announcedDecisions].filter(
-      ([id, { value }]) => id !== this.id && value === decision.value,
-    )
-    return agreeing.length >= 2 * this.liarsMax
+    const agreeing = this.inbox.decisionsFor(decision.value).filter(({ from }) => from !== this.id)
+    return agreeing.length >= 2 * this.rules.liarsMax
   }
 
   /** Returns what is wrong with a vote that the node has stored, or undefined if it is right. */
@@ -155,25 +143,26 @@ export class BenOrReferee implements Referee<Message, Durable> {
     // The first report is the node's input, which may be any bit.
     if (type === 'report' && round === 1) return undefined
 
-    const votes = this.votesIn(this.exchangeBefore(type), type === 'report' ? round - 1 : round)
-    if (votes.length < this.n - this.options.f) return `it has received only ${votes.length} votes`
+    const { rules } = this
+    const votes = this.inbox.votesIn(rules.exchangeBefore(type), type === 'report' ? round - 1 : round)
+    if (!rules.completeAnExchange(votes)) return `it has received only ${votes.length} votes`
 
-    const expected = type === 'report' ? this.expectedReport(votes, round - 1) : this.majorityOf(votes)
+    const expected = type === 'report' ? this.expectedReport(votes, round - 1) : rules.majorityOf(votes)
     return value === expected ? undefined : `the votes ${votes.join(' ')} call for ${expected}`
   }
 
   /** Returns what is wrong with a decision that the node has stored, or undefined if it is justified. */
   private checkDecision({ round, value }: Decided): string | undefined {
     // If more nodes announce this decision than can be lying, the node may adopt it, with the latest of their rounds.
-    const announcements = [...this.announcedDecisions.values()].filter((decision) => decision.value === value)
-    if (announcements.length > this.liarsMax) {
+    const announcements = this.inbox.decisionsFor(value)
+    if (announcements.length > this.rules.liarsMax) {
       const latest = Math.max(...announcements.map((decision) => decision.round))
       return round === latest ? undefined : `the latest decision that it knows of is from round ${latest}`
     }
 
     // Otherwise it needs enough votes in the round's last exchange.
-    const votes = this.votesIn(this.lastExchange, round)
-    const isJustified = votes.length >= this.n - this.options.f && this.isEnoughToDecide(countOf(value, votes))
+    const votes = this.inbox.votesIn(this.rules.lastExchange, round)
+    const isJustified = this.rules.completeAnExchange(votes) && this.rules.decidableBits(votes).includes(value)
     return isJustified
       ? undefined
       : `it has only the votes ${votes.join(' ')}, and ${announcements.length} such decisions`
@@ -186,61 +175,13 @@ export class BenOrReferee implements Referee<Message, Durable> {
    * toss'. Such a text equals no vote, so the caller fails with a message like "the votes 1 1 1 call for a decision".
    */
   private expectedReport(votes: readonly Choice[], round: number): number | string {
-    const canDecide = bits.some((bit) => this.isEnoughToDecide(countOf(bit, votes)))
+    const canDecide = this.rules.decidableBits(votes).length > 0
     if (canDecide && this.ownDecision === undefined) return 'a decision'
 
-    // If a bit has more votes than there are liars, one of them is honest, and the node must adopt that bit.
-    const adopted = bits.find((bit) => countOf(bit, votes) > this.liarsMax)
+    const adopted = this.rules.bitToAdopt(votes)
     if (adopted !== undefined) return adopted
 
     const { coin } = this.options
     return coin.type === 'common' ? commonCoin(coin.seed, round) : (this.toss ?? 'a coin toss')
   }
-
-  /** The bit that has more than n / 2 votes, or more than (n + f) / 2 if f nodes may lie. '?' if neither has. */
-  private majorityOf(votes: readonly Choice[]): Choice {
-    return bits.find((bit) => 2 * countOf(bit, votes) > this.n + this.liarsMax) ?? '?'
-  }
-
-  /** Whether this many votes for one bit, in a round's last exchange, are enough to decide it. */
-  private isEnoughToDecide(count: number): boolean {
-    const { faults, f } = this.options
-    return faults === 'crash' ? count > f : 2 * count > this.n + f
-  }
-
-  /** How many nodes may be lying. */
-  private get liarsMax(): number {
-    return this.options.faults === 'crash' ? 0 : this.options.f
-  }
-
-  /** The exchange whose votes determine a vote in this one. For a report, it is the last of the previous round. */
-  private exchangeBefore(exchange: Exchange): Exchange {
-    if (exchange === 'proposal') return 'report'
-    if (exchange === 'confirmation') return 'proposal'
-    return this.lastExchange
-  }
-
-  private get lastExchange(): Exchange {
-    const { coin } = this.options
-    return coin.type === 'common' && coin.confirmed ? 'confirmation' : 'proposal'
-  }
-
-  /**
-   * Returns the votes that the node has for an exchange. A decision from an earlier round counts as its sender's vote.
-   */
-  private votesIn(exchange: Exchange, round: number): Choice[] {
-    const votes = new Map(this.receivedVotes.get(keyOf(exchange, round)))
-    for (const [from, decision] of this.announcedDecisions) {
-      if (decision.round < round && !votes.has(from)) votes.set(from, decision.value)
-    }
-    return [...votes.values()]
-  }
-}
-
-function keyOf(exchange: Exchange, round: number): string {
-  return `${exchange} ${round}`
-}
-
-function countOf(value: Bit, votes: readonly Choice[]): number {
-  return votes.filter((vote) => vote === value).length
 }

@@ -49,6 +49,10 @@ export function peersOf(participant: BenOrState, { processes }: State): Peers {
 /**
  * Lists the sets of votes that complete the participant's current exchange. A set may be larger than necessary, because
  * votes can arrive before the participant has reached the exchange.
+ *
+ * For example, there is one liar, five votes are needed, and the honest reports are 0 0 0 1 1. The participant may then
+ * receive those five, with or without one from the liar. It may also miss one of them and get the liar's, as in
+ * 0 0 1 1 1. It cannot receive 0 1 1 1 1, which would take two liars.
  */
 export function possibleExchanges(participant: BenOrState, peers: Peers, { liars }: ByzantineBounds): Input[] {
   const supplies = suppliesFor(participant, peers)

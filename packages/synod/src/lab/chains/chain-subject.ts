@@ -104,12 +104,9 @@ function subjectFor<
   return describeProtocol<P, Message, Durable>({
     name: description.name,
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
-      // A node's time of day is the genesis time plus the simulated time, a small fixed offset, and the error that the
-      // plan's clock faults cause at the moment.
-      const { clocks } = sharedSettingsOf(settings)
-      const errorAt = clocks === undefined ? () => 0 : clockErrorOf(env.self, plan, clocks)
-      const clockOffset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
-      const date = (): Milliseconds => options.genesis.time * 1000 + stage.now() + clockOffset + errorAt(stage.now())
+      // Each node's clock is slightly ahead of the previous node's.
+      const offset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
+      const date = timeOfDay(env.self, { plan, stage }, settings, options.genesis.time * 1000, offset)
 
       // A blockchain needs more from its environment than other protocols do: signatures, the time of day, and `adopt`,
       // with which a node reports each change of its chain. `watchedNode` wraps the node, and intercepts those reports
@@ -142,6 +139,19 @@ function subjectFor<
       core.every(({ state }) => hasNoStuckPayments(state, options)) &&
       (description.settled?.(core, options) ?? true),
   })
+}
+
+/** Returns a node's wall clock. Besides a fixed `offset`, it has the error that the plan's clock faults cause. */
+function timeOfDay(
+  id: NodeId,
+  { plan, stage }: RunParts,
+  settings: Json,
+  genesisTime: Milliseconds,
+  offset: Milliseconds,
+): () => Milliseconds {
+  const { clocks } = sharedSettingsOf(settings)
+  const errorAt = clocks === undefined ? () => 0 : clockErrorOf(id, plan, clocks)
+  return () => genesisTime + stage.now() + offset + errorAt(stage.now())
 }
 
 /**

@@ -26,6 +26,39 @@ interface Played {
   readonly payments: number
 }
 
+/** Checks each node's ledger. `ledgers` keeps the ledger after each block, from the first node that reached it. */
+function checkLedgers<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B extends ChainBlock, V>(
+  world: ChainWorld<P, M, D, B, V>,
+  ledgers: Map<string, string>,
+): void {
+  for (const { state, chain } of world.nodes) {
+    const accounts = ids.map((id) => state.ledger.accounts[id])
+    const ledger = JSON.stringify([Object.keys(state.ledger.accounts).length, accounts, state.ledger.rewards])
+    const known = ledgers.get(chain.head) ?? ledger
+    ledgers.set(chain.head, known)
+    expect(ledger, 'undoing and redoing blocks restores the ledger exactly').toBe(known)
+
+    const moneyIssued = initialBalance * ids.length + reward * state.ledger.height
+    expect(moneyIn(state.ledger), 'only block rewards create money').toBe(moneyIssued)
+    expect(chain.tree.get(chain.head)?.height, 'the tip is valid').toBe(state.ledger.height)
+  }
+}
+
+/** Counts how often a node has replaced blocks of its chain. */
+class Reorganizations {
+  count = 0
+  /** The IDs of the blocks in each node's chain at the previous step. */
+  private readonly previousChains = new Map<NodeId, readonly string[]>()
+
+  observe(node: NodeId, chain: readonly { readonly id: string }[]): void {
+    const blockIds = chain.map(({ id }) => id)
+    const previous = this.previousChains.get(node) ?? []
+    const hasReplacedBlock = previous.some((id, i) => blockIds[i] !== undefined && blockIds[i] !== id)
+    if (hasReplacedBlock) this.count++
+    this.previousChains.set(node, blockIds)
+  }
+}
+
 /**
  * Runs the random steps and checks each one. `grow` advances time, which may produce a block. The type parameters are
  * the chain's protocol class, message, durable record, block, and the value that it keeps for each branch.
@@ -36,30 +69,8 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
   seed: number,
 ): Played {
   const stream = seeded(seed)
-  /** The ledger after each block, as computed by the first node that reached it. */
   const ledgers = new Map<string, string>()
-  const previousChains = new Map<NodeId, readonly string[]>()
-  let reorganizations = 0
-
-  const checkAllNodes = (): void => {
-    for (const { state, chain, env } of world.nodes) {
-      const accounts = ids.map((id) => state.ledger.accounts[id])
-      const ledger = JSON.stringify([Object.keys(state.ledger.accounts).length, accounts, state.ledger.rewards])
-      const known = ledgers.get(chain.head) ?? ledger
-      ledgers.set(chain.head, known)
-      expect(ledger, 'undoing and redoing blocks restores the ledger exactly').toBe(known)
-
-      const moneyIssued = initialBalance * ids.length + reward * state.ledger.height
-      expect(moneyIn(state.ledger), 'only block rewards create money').toBe(moneyIssued)
-      expect(chain.tree.get(chain.head)?.height, 'the tip is valid').toBe(state.ledger.height)
-
-      const applied = state.applied.map(({ id }) => id)
-      const previous = previousChains.get(env.self) ?? []
-      const hasReplacedBlock = previous.some((id, i) => applied[i] !== undefined && applied[i] !== id)
-      if (hasReplacedBlock) reorganizations++
-      previousChains.set(env.self, applied)
-    }
-  }
+  const reorganizations = new Reorganizations()
 
   for (let step = 0; step < 60; step++) {
     const id = present(ids[choose(stream, ids.length)], 'there are four nodes')
@@ -85,7 +96,8 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
         grow(id)
     }
     world.deliverAll()
-    checkAllNodes()
+    checkLedgers(world, ledgers)
+    for (const { env, state } of world.nodes) reorganizations.observe(env.self, state.applied)
   }
 
   // Without faults, the nodes converge.
@@ -95,7 +107,7 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
   for (const { state } of world.nodes) expect(state.tree.invalid, 'a block from the pool is valid').toEqual({})
 
   const blocks = world.nodes.flatMap(({ state }) => Object.values(state.tree.entries).map(({ block }) => block))
-  return { reorganizations, payments: blocks.flatMap(({ payments }) => payments).length }
+  return { reorganizations: reorganizations.count, payments: blocks.flatMap(({ payments }) => payments).length }
 }
 
 const chains: Readonly<Record<string, (seed: number) => Played>> = {

@@ -37,15 +37,14 @@ import {
   type Participant,
   type ParticipantNode,
   type ProtocolDescription,
-  type Situation,
   type Subject,
 } from '../../simulator/index.ts'
 import type { AsJson } from '../simulation/as-json.ts'
 import { withReferees } from '../simulation/referee.ts'
 import { RememberedDecisions } from '../simulation/remembered-decisions.ts'
 import { mostlyLosing, withRoughStart } from '../simulation/rough-start.ts'
-import { onChange, whenever } from '../simulation/situations.ts'
 import { ChandraTouegReferee } from './chandra-toueg-referee.ts'
+import { coverageGoals } from './coverage-goals.ts'
 
 /** The time scale of a run, from which all timeouts are derived. */
 export const pace: Milliseconds = 400
@@ -147,47 +146,4 @@ function makeNode(env: ChandraTouegEnvironment, nodes: readonly NodeId[], json: 
 /** Whether the message carries a value that a coordinator has proposed. */
 function spreadsValue(message: Message): message is Extract<Message, { type: 'proposal' | 'estimate' }> {
   return message.type === 'proposal' || (message.type === 'estimate' && message.timestamp > 0)
-}
-
-/** Whether a coordinator has received estimates that were adopted in earlier rounds, and that differ. */
-function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
-  const adopted = Object.values(estimates).filter(({ timestamp }) => timestamp > 0)
-  return new Set(adopted.map(({ estimate }) => estimate?.checksum)).size > 1
-}
-
-/**
- * The situations that at least some runs should reach. A condition gets the node of the latest event, and all nodes.
- */
-function coverageGoals(): readonly Situation<Node>[] {
-  return [
-    whenever('two estimates differ', (_, nodes) => {
-      const checksums = nodes.flatMap(({ state }) => state.estimate?.checksum ?? [])
-      return new Set(checksums).size > 1
-    }),
-    whenever('decided after the first round', ({ state }) => state.decided !== undefined && state.round > 1),
-    whenever(
-      'a proposal is taken over from an earlier round',
-      ({ state }) =>
-        state.proposal !== undefined && Object.values(state.estimates).some(({ timestamp }) => timestamp > 0),
-    ),
-    whenever('estimates from earlier rounds differ', ({ state }) => hasRivalEstimates(state)),
-    // A coordinator's `answers` has true for each node that adopted the proposal, and false for each nack.
-    whenever('a nack', ({ state }) => Object.values(state.answers).includes(false)),
-    // The node suspects another node that has in fact reached a decision. Despite the goal's name, the suspected node
-    // need not be the current coordinator.
-    whenever('a coordinator is suspected by mistake', (node, nodes) =>
-      nodes.some(
-        ({ id, state }) =>
-          id !== node.id && state.decided !== undefined && node.state.detection.output.suspected.includes(id),
-      ),
-    ),
-    // The node has reported its decision again after a restart.
-    whenever('decided in two lives', ({ decided }) => new Set(decided.map(({ incarnation }) => incarnation)).size > 1),
-    // The node has skipped a round.
-    onChange(
-      'taken along into a later round',
-      ({ state }) => state.round,
-      (before, after) => before > 0 && after > before + 1,
-    ),
-  ]
 }

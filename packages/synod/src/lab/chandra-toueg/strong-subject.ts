@@ -5,10 +5,10 @@
 // round after it has learned it. In round n, the nodes exchange all values that they know, and discard those that some
 // node lacks.
 
-import { overlay, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import { overlay, type Milliseconds, type NodeId } from '../../core/index.ts'
 import {
-  StrongConsensus,
   strongCodec,
+  StrongConsensus,
   type DetectorMaker,
   type StrongEnvironment,
   type StrongMessage,
@@ -16,15 +16,10 @@ import {
 } from '../../protocols/chandra-toueg/index.ts'
 import { PerfectDetector, type FailureDetector } from '../../protocols/failure-detectors/index.ts'
 import {
-  chance,
   consensusInvariants,
   declareCheck,
   describeProtocol,
   jsonCommand,
-  shuffled,
-  within,
-  type Fault,
-  type Json,
   type Participant,
   type ParticipantNode,
   type Plan,
@@ -34,9 +29,9 @@ import {
   type SubjectRun,
 } from '../../simulator/index.ts'
 import { withReferees } from '../simulation/referee.ts'
-import { allLinks } from '../simulation/rough-start.ts'
 import { whenever } from '../simulation/situations.ts'
-import { resendDelay, drawColor, heartbeatInterval, pace } from './chandra-toueg-subject.ts'
+import { drawColor, heartbeatInterval, pace, resendDelay } from './chandra-toueg-subject.ts'
+import { aimFaults, drawSettings, falseSuspicionsOf } from './strong-faults.ts'
 import { StrongReferee } from './strong-referee.ts'
 
 /** The production class, with a method by which the simulator can ask a node to propose a value. */
@@ -44,11 +39,6 @@ export class AskedStrongConsensus extends StrongConsensus {
   ask(value: string): boolean {
     return this.propose(jsonCommand(value))
   }
-}
-
-interface StrongSettings {
-  /** Lasting false suspicions. `a>b` means that a suspects b. Default: none. */
-  readonly mistakes?: readonly string[]
 }
 
 type Simulated = Participant<AskedStrongConsensus, StrongMessage, never>
@@ -124,48 +114,6 @@ function play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, N
     (id) => [new StrongReferee(id, plan.nodes, (other) => detectors.get(id)?.suspects(other) === false, check)],
   )
   return describeProtocol(refereed).play(plan, stage)
-}
-
-/** Returns a function that tells whether the plan makes one node suspect another wrongly. */
-function falseSuspicionsOf({ nodes, faults, settings }: Plan): (observer: NodeId, suspect: NodeId) => boolean {
-  const mistakes = (settings as StrongSettings | null)?.mistakes ?? []
-
-  // Class S needs one correct node that nobody ever suspects. That role goes to the last node that never crashes. If
-  // all nodes crash, there are no false suspicions at all.
-  const trusted = nodes.findLast((id) => !faults.some((fault) => fault.type === 'crash' && fault.node === id))
-  return (observer, suspect) =>
-    trusted !== undefined && suspect !== trusted && mistakes.includes(`${observer}>${suspect}`)
-}
-
-/** In 60% of the runs, each node wrongly suspects about 70% of the others. The remaining runs have no mistakes. */
-function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
-  const share = chance(stream, 0.6) ? 0.7 : 0
-  return { mistakes: allLinks(nodes).filter(() => chance(stream, share)) }
-}
-
-/**
- * Adds faults to a plan. From the first proposal on, messages are lost and some nodes crash, so that the last values of
- * those nodes reach only some of the others.
- */
-function aimFaults(stream: RandomState, { nodes, operations, faults }: Plan): readonly Fault[] {
-  const [first] = operations
-  if (first === undefined) return faults
-
-  const victims = shuffled(stream, nodes).slice(0, within(stream, 0, nodes.length - 1))
-  const crashes = victims.map((node): Fault => ({
-    type: 'crash',
-    node,
-    at: first.at + within(stream, 0, 2 * pace),
-    for: pace,
-  }))
-
-  // A single node has no links on which to lose messages.
-  const links = allLinks(nodes)
-  const loss: Fault[] = links.length === 0 ? [] : [{ type: 'loss', at: first.at, for: 4 * pace, share: 0.4, links }]
-
-  // Usually drop the plan's own crashes. Together with those above, they would leave few runs in which a node survives.
-  const keptFaults = chance(stream, 0.7) ? faults.filter(({ type }) => type !== 'crash') : faults
-  return [...keptFaults, ...crashes, ...loss]
 }
 
 function suspectedCount({ state }: Node): number {

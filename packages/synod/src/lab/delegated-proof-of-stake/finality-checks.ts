@@ -11,6 +11,10 @@ import { ancestry, entryIn } from './added-blocks.ts'
 // - A newly elected schedule waits in `next` until the electing block is irreversible, and then takes over. The `term`
 //   identifies a schedule by the height of the block that elected it.
 //
+// For example, four producers build one chain in turn, so the quorum is three. Blocks 1, 2 and 3 each confirm height 1,
+// so it is proposed at block 3. With blocks 3, 4 and 5, three producers show that they know this, so it is irreversible
+// at block 5.
+//
 // `checkFinality` returns the end of the sentence "The node has a block that …", or undefined if all is well.
 
 /** Checks how far the block's branch is proposed and irreversible, and that a waiting schedule takes over on time. */

@@ -8,7 +8,12 @@
 // - By signing a block, a producer takes a _lock_: it will build on no branch with a lower term, or with the same term
 //   and a lower proposed height.
 //
-// The model keeps no blocks. A `Branch` is what the production code derives from all blocks up to a branch's tip.
+// The model keeps no blocks. A `Branch` is what the production code derives from all blocks up to a branch's tip. The
+// model checker calls the two branches `processes`. The rest of a state is `shared`: the height at which the chain has
+// forked (`fork`), and each producer's lock and greatest confirmed height (`promised`).
+//
+// A run might be: a makes block 1, the chain forks after block 1, b makes block 2 of branch 1, and c makes block 2 of
+// branch 2. If b now makes block 3 of branch 2, it confirms only height 3, because it has confirmed height 2 elsewhere.
 
 import { compareLocks, confirmableFrom } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'

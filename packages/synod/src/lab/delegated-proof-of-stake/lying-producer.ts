@@ -1,24 +1,12 @@
-import { tellOthers, type BlockId } from '../../chain/index.ts'
-import { present, type NodeId, type Signs, type TimerName } from '../../core/index.ts'
-import {
-  delegatedProofOfStakeBlocks,
-  signChoice,
-  type Block,
-  type Choice,
-  type Entry,
-} from '../../protocols/delegated-proof-of-stake/index.ts'
-import { paymentOf } from '../chains/account-owner.ts'
+import { tellOthers } from '../../chain/index.ts'
+import { present, type TimerName } from '../../core/index.ts'
+import type { Block } from '../../protocols/delegated-proof-of-stake/index.ts'
+import { emptyBlock, forgedBlocks, forgedVotes, signedBy } from './forgeries.ts'
 import { SimulatedProducer } from './simulated-producer.ts'
 
-// In delegated proof of stake, time is divided into slots, and the producers in the `schedule` take turns, one slot
-// each. With a block, its producer confirms the heights from `confirmsFrom` up to the block's own. A `Choice` is a
-// stakeholder's vote for producers. An _equivocation_ is evidence that a producer has signed two blocks for one slot.
-
-/** A block before it is signed. */
-type Content = Omit<Block, 'id' | 'signature'>
-
-/** Signs in the name of other nodes. A Byzantine node has only its own key, so these signatures are empty. */
-const forger: Signs = { sign: () => new Uint8Array(), verify: () => true }
+// In delegated proof of stake, time is divided into slots, and the producers take turns, one slot each. With a block,
+// its producer confirms earlier blocks of that branch. A _choice_ is a stakeholder's vote for producers. To
+// _equivocate_ is to sign two blocks for one slot.
 
 /** Forgeries are sent only once the chain has reached this height. */
 const forgingHeight = 8
@@ -46,7 +34,7 @@ export class LyingProducer extends SimulatedProducer {
     if (head.height < forgingHeight) return
 
     // The votes are wrapped, so that they can be told from the blocks.
-    const forgeries = [...this.forgedBlocks(head), ...this.forgedVotes(head).map((choice) => ({ choice }))]
+    const forgeries = [...forgedBlocks(this, head), ...forgedVotes(this, head).map((choice) => ({ choice }))]
     const forgery = present(forgeries[this.env.choose(forgeries.length)], 'there are forgeries')
     if ('choice' in forgery) tellOthers(this, { type: 'choice', choice: forgery.choice })
     else this.announce(forgery)
@@ -66,91 +54,11 @@ export class LyingProducer extends SimulatedProducer {
     const tips = state.open.filter((id) => id !== block.id && !parents.has(id))
 
     for (const parent of [block.parent, ...tips]) {
-      const rival = this.signAsSelf(this.emptyBlock(parent, block.producer, block.slot))
+      const rival = signedBy(this, emptyBlock(this, parent, block.producer, block.slot))
       if (super.take(rival)) this.announce(rival)
     }
 
     // The honest code has now collected evidence against this very producer. Keep it out of the producer's own blocks.
     delete state.equivocations[this.env.self]
-  }
-
-  /** Blocks on top of the head that no honest node may accept. */
-  private forgedBlocks(head: Entry): readonly Block[] {
-    const { env, options, state } = this
-    const victim = this.victim()
-    const currentSlot = Math.floor((env.date() - options.genesis.time * 1000) / options.blockInterval)
-    const slotOwner = head.schedule[currentSlot % head.schedule.length] ?? victim
-
-    const ownBlock = this.emptyBlock(head.block.id, env.self, currentSlot)
-
-    // Evidence that the victim has signed two blocks for this slot, with both signatures missing.
-    const unsigned = { id: head.block.id, signature: new Uint8Array() }
-    const falseEvidence = {
-      producer: victim,
-      slot: currentSlot,
-      blocks: [unsigned, { ...unsigned, id: head.block.parent }],
-    } as const
-
-    // A payment from the victim's account to the first node.
-    const theft = paymentOf(this, forger, { to: 0, amount: 1 }, victim)
-
-    const broken: Content[] = [
-      // Out of turn. If the current slot happens to be this producer's own, use the one before it.
-      { ...ownBlock, slot: slotOwner === env.self ? currentSlot - 1 : currentSlot },
-      // Not later than its parent.
-      { ...ownBlock, slot: head.block.slot },
-      // From the distant future.
-      { ...ownBlock, slot: currentSlot + 1_000_000 * head.schedule.length },
-      // Confirms a height twice.
-      { ...ownBlock, confirmsFrom: ownBlock.confirmsFrom - 1 },
-      // Spends another node's money.
-      { ...ownBlock, payments: [theft] },
-      // Accuses an innocent producer.
-      { ...ownBlock, equivocations: [falseEvidence] },
-    ]
-    // Includes an invalid vote.
-    for (const choice of this.forgedVotes(head)) broken.push({ ...ownBlock, choices: [choice] })
-
-    // A block in the name of the slot's rightful producer.
-    const impersonation = this.emptyBlock(head.block.id, slotOwner, currentSlot)
-    return [
-      ...broken.map((content) => this.signAsSelf(content)),
-      delegatedProofOfStakeBlocks.sign(state.ledger.chain, impersonation, forger),
-    ]
-  }
-
-  /** Votes that must not enter the chain. `choices` holds each stakeholder's latest vote in the chain so far. */
-  private forgedVotes({ choices }: Entry): readonly Choice[] {
-    const { env, options, state } = this
-    const vote = (holder: NodeId, producers: readonly NodeId[], signer: Signs): Choice => {
-      const sequence = (choices[holder]?.sequence ?? 0) + 1
-      return signChoice(state.ledger.chain, { holder, producers, sequence }, signer)
-    }
-
-    const tooMany = Array.from({ length: options.producers + 1 }, (_, i) => `stranger ${i}`)
-    return [
-      // In another holder's name.
-      vote(this.victim(), [env.self], forger),
-      // For more producers than there are seats.
-      vote(env.self, tooMany, env),
-      // A vote that the chain already includes, if there is one.
-      ...Object.values(choices).slice(0, 1),
-    ]
-  }
-
-  /** Returns the last node, which is honest because the Byzantine nodes are the first in the list. */
-  private victim(): NodeId {
-    return this.nodes.at(-1) ?? this.env.self
-  }
-
-  private emptyBlock(parent: BlockId, producer: NodeId, slot: number): Content {
-    // Confirm everything above the producer's last block on this branch, whatever it has confirmed on other branches.
-    const lastOwnBlock = this.chain.tree.get(parent)?.last[producer]
-    const confirmsFrom = (lastOwnBlock?.height ?? 0) + 1
-    return { parent, producer, slot, confirmsFrom, payments: [], choices: [], equivocations: [] }
-  }
-
-  private signAsSelf(content: Content): Block {
-    return delegatedProofOfStakeBlocks.sign(this.state.ledger.chain, content, this.env)
   }
 }

@@ -1,96 +1,20 @@
 import type { Invariant, NodeId } from '../../core/index.ts'
-import type {
-  Block,
-  Choice,
-  DelegatedProofOfStakeState,
-  Entry,
-} from '../../protocols/delegated-proof-of-stake/index.ts'
-import { ancestry, entryIn, headOf, trackNewBlocks, type Node } from './added-blocks.ts'
+import type { Block, Choice, DelegatedProofOfStakeState } from '../../protocols/delegated-proof-of-stake/index.ts'
+import { ancestry, headOf, trackNewBlocks, type Node } from './added-blocks.ts'
 import { compareLexically, headIsTheBest, lockOf } from './head-checks.ts'
+import { producersKeepPromises } from './promise-checks.ts'
 
-// Invariants for the simulator, which check what the safety argument of delegated proof of stake assumes about an
-// honest node. They share no code with the protocol. For each run, an invariant's `watch` returns a function that is
-// called after every event, and that describes a violation or returns undefined.
+// Checks of the conduct of honest nodes, in a simulated run of delegated proof of stake. For each run, an invariant's
+// `watch` returns a function that is called after every event, and that describes a violation or returns undefined.
 //
-// - Each node votes for the producers that it wants. Such a vote is a `Choice`, and a node numbers its votes with
-//   `sequence`.
+// - Each node votes for the producers that it wants. Such a vote is a `Choice`, and is numbered with `sequence`.
 // - The elected producers (the `schedule`) take turns, one time slot each. A _round_ is one turn of each of them.
-// - With each block, its producer confirms the heights from `confirmsFrom` up to the block's own.
-// - A branch's _lock_ is its term (which election it follows) and its proposed height (the highest that a quorum has
-//   confirmed). A producer that signs a block takes that lock, and must not build on a branch with a lower one.
-// - An _entry_ is a block together with what a node has derived from it. A node's _head_ is the last block of its
-//   chain.
+// - By signing a block, a producer takes a _lock_, which limits the branches on which it may build later.
+// - A node's _head_ is the last block of its chain.
 
 /** Returns the invariants. The Byzantine nodes, `liars`, are exempt from those that concern signing. */
 export function conductChecks(liars: readonly NodeId[]): readonly Invariant<Node>[] {
   return [producersKeepPromises(liars), headIsTheBest, signedIsStored(liars)]
-}
-
-/** A block that an honest producer has signed, and the branch that it extends. */
-interface SignedBlock {
-  readonly entry: Entry
-  readonly parent: Entry
-}
-
-function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
-  return {
-    name: 'a producer confirms a height once, and keeps to its lock',
-    watch: () => {
-      const newBlocksOf = trackNewBlocks()
-      const signedBy = new Map<NodeId, SignedBlock[]>()
-
-      return (node) => {
-        for (const entry of newBlocksOf(node)) {
-          const { producer } = entry.block
-          if (liars.includes(producer)) continue
-
-          if (confirmsOldBlocks(node.state, entry)) return `${producer} confirms blocks that are over eight rounds old`
-
-          const signed = { entry, parent: entryIn(node.state, entry.block.parent) }
-          const earlier = signedBy.get(producer) ?? []
-          for (const other of earlier) {
-            const broken = findBrokenPromise(other, signed)
-            if (broken !== undefined) return `${producer} ${broken}`
-          }
-          earlier.push(signed)
-          signedBy.set(producer, earlier)
-        }
-        return undefined
-      }
-    },
-  }
-}
-
-/**
- * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that,
- * because the ancestor may only seem old to a clock that is far ahead. The others would ignore the block until its slot
- * comes, and all that time its lock could keep the producer from building on their chain.
- */
-function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
-  const { slot, confirmsFrom, parent } = entry.block
-  const slotsPerRound = entryIn(state, parent).schedule.length
-  const oldestSlot = slot - 8 * slotsPerRound
-  return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
-}
-
-/** Describes how two blocks of one producer contradict each other, or returns undefined if they do not. */
-function findBrokenPromise(one: SignedBlock, other: SignedBlock): string | undefined {
-  const oneSlot = one.entry.block.slot
-  const otherSlot = other.entry.block.slot
-  if (oneSlot === otherSlot) return `has signed slot ${oneSlot} twice`
-
-  // The slots do not show which block was signed first, because a clock can go back. So either order will do.
-  if (maySignInOrder(one, other) || maySignInOrder(other, one)) return undefined
-
-  const slots = `${oneSlot} and ${otherSlot}`
-  return `has confirmed a height twice or left its lock, in slots ${slots}`
-}
-
-/** Whether a producer that has signed `first` may sign `second` afterward. */
-function maySignInOrder(first: SignedBlock, second: SignedBlock): boolean {
-  const confirmsOnlyNewHeights = second.entry.block.confirmsFrom > first.entry.height
-  const keepsToLock = compareLexically(lockOf(second.parent), lockOf(first.entry)) >= 0
-  return confirmsOnlyNewHeights && keepsToLock
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Figure } from '../../simulator/index.ts'
+import { DetectionTimes } from './detection-times.ts'
 
 const hour = 3_600_000
 
@@ -18,8 +19,7 @@ interface Pair {
  * Measures the quality of the failure detectors in a simulated run (Chen, Toueg and Aguilera 2002, §2). It compares
  * their suspicions with the truth, which only the simulator knows. There are three measures:
  *
- * - The _detection time_ is the time from a crash to the final suspicion. A suspicion is final if it is not withdrawn
- *   while the process is down, so the time is known only when the process restarts or the run ends.
+ * - The _detection time_ is the time from a crash to the suspicion that lasts until the process restarts.
  * - The _mistake rate_ is how often a running process is suspected.
  * - The _mistake duration_ is how long such a false suspicion lasts.
  */
@@ -29,13 +29,7 @@ export class DetectorQuality {
   private readonly downSince = new Map<NodeId, Milliseconds>()
   /** Processes that have started at least once. One that has not started yet has not crashed. */
   private readonly started = new Set<NodeId>()
-  /**
-   * The detection times of crashed processes that are still down, by `nameOf(pair)`. Such a time is provisional,
-   * because the monitor may yet withdraw its suspicion.
-   */
-  private readonly pendingDetections = new Map<string, Milliseconds>()
-  /** The detection times of the final suspicions. */
-  private readonly detectionTimes: number[] = []
+  private readonly detections = new DetectionTimes()
   private readonly mistakeDurations: number[] = []
   private mistakeCount = 0
   /** The time for which both processes of a pair were up, summed over all pairs. The mistake rate is relative to it. */
@@ -87,7 +81,7 @@ export class DetectorQuality {
 
     for (const pair of this.pairs) {
       if (pair.monitor === id) this.resetPair(pair)
-      if (pair.monitored === id) this.recordDetection(pair)
+      if (pair.monitored === id) this.detections.restarted(nameOf(pair))
     }
   }
 
@@ -100,7 +94,7 @@ export class DetectorQuality {
 
       // If the process was already suspected, the crash makes that suspicion true, and so is detected at once.
       this.endMistake(pair, now)
-      if (pair.suspected) this.pendingDetections.set(nameOf(pair), 0)
+      if (pair.suspected) this.detections.suspected(nameOf(pair), 0)
     }
   }
 
@@ -110,7 +104,7 @@ export class DetectorQuality {
     pair.suspected = suspected
 
     if (!suspected) {
-      this.pendingDetections.delete(nameOf(pair))
+      this.detections.withdrawn(nameOf(pair))
       this.endMistake(pair, now)
       return
     }
@@ -121,7 +115,7 @@ export class DetectorQuality {
       this.mistakeCount++
       pair.mistakenSince = now
     } else if (this.started.has(pair.monitored)) {
-      this.pendingDetections.set(nameOf(pair), now - crashedAt)
+      this.detections.suspected(nameOf(pair), now - crashedAt)
     }
   }
 
@@ -130,16 +124,9 @@ export class DetectorQuality {
     pair.mistakenSince = undefined
   }
 
-  /** Called when the monitored process restarts. If it is still suspected, that suspicion was final. */
-  private recordDetection(pair: Pair): void {
-    const time = this.pendingDetections.get(nameOf(pair))
-    if (time !== undefined) this.detectionTimes.push(time)
-    this.pendingDetections.delete(nameOf(pair))
-  }
-
   /** Resets a pair when its monitoring process crashes or restarts. */
   private resetPair(pair: Pair): void {
-    this.pendingDetections.delete(nameOf(pair))
+    this.detections.withdrawn(nameOf(pair))
     pair.suspected = false
     pair.mistakenSince = undefined
   }
@@ -150,12 +137,7 @@ export class DetectorQuality {
   figures(series: string): readonly Figure[] {
     const rate = this.watchedTime === 0 ? [] : [(this.mistakeCount * hour) / this.watchedTime]
     return [
-      {
-        series,
-        quantity: 'detection time',
-        unit: 'ms',
-        values: [...this.detectionTimes, ...this.pendingDetections.values()],
-      },
+      { series, quantity: 'detection time', unit: 'ms', values: this.detections.all() },
       { series, quantity: 'mistake rate', unit: 'per pair and hour', values: rate },
       { series, quantity: 'mistake duration', unit: 'ms', values: this.mistakeDurations },
     ]

@@ -8,7 +8,8 @@ import {
 import { describeProtocol, pick, type Json, type Situation, type Subject } from '../../simulator/index.ts'
 import type { AsJson } from '../simulation/as-json.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
-import { suspicionsOf, withClassChecks, type Node, type Simulated } from './class-checks.ts'
+import { suspicionsOf, type Node, type Simulated } from './class-checker.ts'
+import { withClassChecks } from './class-checks.ts'
 import { detectorSettings, pace, perfectOptions, type DetectorSettings } from './detector-settings.ts'
 
 // Describes the failure detectors to the simulator: which detectors and timeouts the runs choose from, which faults

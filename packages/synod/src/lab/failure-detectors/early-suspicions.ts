@@ -43,23 +43,27 @@ export function noEarlySuspicion(
         const { previous, heardAt } = history
         history.previous = current
 
-        // `heard` holds the last message from each process, so a change means that one has just arrived.
         const now = clockOf(id)
-        for (const [other, stamp] of Object.entries(current.heard)) {
-          if (stamp !== previous.heard[other]) heardAt.set(other, now)
-        }
+        for (const other of newlyHeard(previous, current)) heardAt.set(other, now)
 
-        for (const other of current.suspected) {
+        for (const other of newlySuspected(previous, current)) {
           // If the detector has never heard from the process, the silence counts as infinite.
           const silence = now - (heardAt.get(other) ?? -Infinity)
-          const isNewSuspicion = !previous.suspected.includes(other)
-          if (isNewSuspicion && silence + tolerance < silenceMin)
-            return `${id} suspects ${other} after a silence of only ${silence} ms`
+          if (silence + tolerance < silenceMin) return `${id} suspects ${other} after a silence of only ${silence} ms`
         }
         return undefined
       }
     },
   }
+}
+
+/** `heard` holds the last message from each process, so a change means that one has just arrived. */
+function newlyHeard(previous: DetectorState, current: DetectorState): NodeId[] {
+  return Object.keys(current.heard).filter((id) => current.heard[id] !== previous.heard[id])
+}
+
+function newlySuspected(previous: DetectorState, current: DetectorState): NodeId[] {
+  return current.suspected.filter((id) => !previous.suspected.includes(id))
 }
 
 /** The shortest silence after which this detector may suspect a process. */

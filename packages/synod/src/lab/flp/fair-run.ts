@@ -8,7 +8,8 @@
 
 import { assert, present } from '../../core/index.ts'
 import { PendingEvents } from './pending-events.ts'
-import { isBivalent, isDelivery, type Configuration, type Valence, type Valences } from './valence.ts'
+import { isDelivery, type Configuration } from './configurations.ts'
+import { isBivalent, type Valence, type Valences } from './valence.ts'
 
 /** A way to let `event` happen that keeps the configuration bivalent. */
 export interface BivalentStage {

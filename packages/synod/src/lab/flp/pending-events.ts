@@ -1,5 +1,5 @@
 import { present } from '../../core/index.ts'
-import { isDelivery, type Next } from './valence.ts'
+import { isDelivery, type Next } from './configurations.ts'
 
 // The fair run of the FLP proof always serves the event that has waited longest. An event is a number that stands for
 // the delivery of a message or the firing of a timer, and time is counted in the steps of the run.

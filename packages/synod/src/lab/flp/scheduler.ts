@@ -9,7 +9,8 @@ import type { NodeId } from '../../core/index.ts'
 import { PendingEvents } from './pending-events.ts'
 import type { FlpSpace } from './flp-model.ts'
 import type { ToldStep } from './exhibit.ts'
-import { Valences, valenceText, type Configuration, type Next } from './valence.ts'
+import type { Configuration, Next } from './configurations.ts'
+import { Valences, valenceText } from './valence.ts'
 
 /** The choice that the adversary faces between two steps of a path. */
 export interface SchedulerChoice {

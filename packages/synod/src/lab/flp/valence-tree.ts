@@ -1,7 +1,8 @@
 import { present } from '../../core/index.ts'
 import { flpSpace } from './flp-model.ts'
 import { fairRun } from './fair-run.ts'
-import { Valences, valenceText, type Configuration } from './valence.ts'
+import type { Configuration } from './configurations.ts'
+import { Valences, valenceText } from './valence.ts'
 
 // Finds a stage of the never-deciding run from the proof by Fischer, Lynch and Paterson (FLP), for picture.ts to draw.
 // A "configuration" is the state of the whole system. Its "valence" says which values can still be decided from it: it

@@ -3,8 +3,8 @@
 // signatures from different nodes, of which the first is the sender's. An honest node that accepts a new value adds its
 // own signature, and relays the value in the next round. The traitors can sign with each other's keys, but no others.
 
-import type { NodeId } from '../../core/index.ts'
-import { countersigned, type Scope, type SignedValue, type Value } from '../../protocols/lock-step/index.ts'
+import type { SignedValue, Value } from '../../protocols/lock-step/index.ts'
+import { allFlaws, ChainSigner, type Flaw } from './chain-signer.ts'
 import { anyOf, type Attacks, type Conspiracy, type Lie, type Strategy } from './traitors.ts'
 
 /** What the attacks need to know about an algorithm whose messages are signed values. */
@@ -18,19 +18,6 @@ export interface SignedTarget {
   /** Whether honest nodes must reject any value that is not in `values`. */
   readonly hasOnlyTheseValues: boolean
 }
-
-/** The ways in which a traitor's message can be invalid. */
-const allFlaws = [
-  'one signature too few',
-  'a repeated signer',
-  'a first signer other than the sender',
-  'a forged signature',
-  'a signer from outside the group',
-  'the signatures of another instance',
-  'the signatures of another value',
-  'a value that is not allowed',
-] as const
-type Flaw = (typeof allFlaws)[number]
 
 function flawsOf({ hasOnlyTheseValues }: SignedTarget): readonly Flaw[] {
   return allFlaws.filter((flaw) => hasOnlyTheseValues || flaw !== 'a value that is not allowed')
@@ -58,19 +45,14 @@ class SignedTraitors {
   private readonly conspiracy: Conspiracy
   private readonly values: readonly Value[]
   private readonly flaws: readonly Flaw[]
-  /** What a signature covers besides the value. */
-  private readonly scope: Scope
-  /** The traitors, beginning with the sender if it is one. */
-  private readonly signers: readonly NodeId[]
+  private readonly chains: ChainSigner
 
   constructor(conspiracy: Conspiracy, target: SignedTarget) {
     const { protocol, instance, values } = target
-    const { sender, traitors } = conspiracy
     this.conspiracy = conspiracy
     this.values = values
     this.flaws = flawsOf(target)
-    this.scope = { protocol, instance, sender }
-    this.signers = [...traitors.filter((id) => id === sender), ...traitors.filter((id) => id !== sender)]
+    this.chains = new ChainSigner(conspiracy, { protocol, instance, sender: conspiracy.sender })
   }
 
   /**
@@ -82,8 +64,9 @@ class SignedTraitors {
    * invalid messages throughout. If the sender is honest, they cannot begin a chain, and send only those.
    */
   lateReveal(): Strategy<SignedValue> {
-    const { conspiracy, signers, values } = this
-    if (!this.hasSender) return this.forgery()
+    const { conspiracy, chains, values } = this
+    const { signers, hasSender } = chains
+    if (!hasSender) return this.forgery()
 
     const hidden = anyOf(conspiracy, values)
     const confidant = anyOf(conspiracy, conspiracy.honest)
@@ -96,10 +79,10 @@ class SignedTraitors {
       const lies: Lie<SignedValue>[] = []
 
       const sendsDecoy = hasDecoy && round === 1 && self === conspiracy.sender
-      if (sendsDecoy) lies.push(...conspiracy.honest.map((to) => ({ to, message: this.sign(decoy, [self]) })))
+      if (sendsDecoy) lies.push(...conspiracy.honest.map((to) => ({ to, message: chains.sign(decoy, [self]) })))
 
       const reveals = round === signers.length && self === signers.at(-1)
-      if (reveals) lies.push({ to: confidant, message: this.sign(hidden, signers) })
+      if (reveals) lies.push({ to: confidant, message: chains.sign(hidden, signers) })
 
       // `sendInvalid` ignores the messages that an honest node would send, so it gets an empty list of them.
       return [...lies, ...sendInvalid(self, round, [])]
@@ -111,17 +94,18 @@ class SignedTraitors {
    * as many traitors as the round's number. Otherwise, a traitor just drops half of its correct messages.
    */
   equivocation(): Strategy<SignedValue> {
-    const { conspiracy, signers, values } = this
+    const { conspiracy, chains, values } = this
+    const { signers, hasSender } = chains
 
     return (_self, round, correct) => {
-      if (!this.hasSender || round > signers.length) return correct.filter(() => conspiracy.choose(2) === 0)
+      if (!hasSender || round > signers.length) return correct.filter(() => conspiracy.choose(2) === 0)
 
       // Each honest node gets up to two messages: it is listed twice, and each entry is kept with a chance of 2 in 5.
       const receivers = [...conspiracy.honest, ...conspiracy.honest].filter(() => conspiracy.choose(5) < 2)
       return receivers.map((to) => {
         // The chain has any valid length: at least `round` signatures, and at most those of all traitors.
         const chainLength = round + conspiracy.choose(signers.length - round + 1)
-        return { to, message: this.sign(anyOf(conspiracy, values), signers.slice(0, chainLength)) }
+        return { to, message: chains.sign(anyOf(conspiracy, values), signers.slice(0, chainLength)) }
       })
     }
   }
@@ -133,67 +117,8 @@ class SignedTraitors {
     return (_self, round) =>
       conspiracy.honest.flatMap((to) => {
         const flaw = anyOf(conspiracy, flaws)
-        const message = this.buildFlawed(flaw, anyOf(conspiracy, values), round)
+        const message = this.chains.buildFlawed(flaw, anyOf(conspiracy, values), round)
         return message === undefined ? [] : [{ to, message, flaw }]
       })
-  }
-
-  /** Builds a message with this flaw. Returns undefined if the traitors cannot do that in this round. */
-  private buildFlawed(flaw: Flaw, value: Value, round: number): SignedValue | undefined {
-    const { conspiracy, signers, scope } = this
-    const { sender } = conspiracy
-    // A valid chain has at least `round` signatures.
-    const enough = signers.slice(0, round)
-    const tooFew = signers.slice(0, round - 1)
-
-    // These two flaws do not need the sender's key.
-    if (flaw === 'a first signer other than the sender') {
-      const first = signers.find((id) => id !== sender)
-      return first === undefined ? undefined : this.sign(value, [first, ...signers.filter((id) => id !== first)])
-    }
-    if (flaw === 'a forged signature') return this.forgeSignatures(value, round)
-
-    // All the others do. In round 1, the sender's is the only signature, so there is no later signer to tamper with.
-    if (!this.hasSender) return undefined
-    switch (flaw) {
-      case 'one signature too few':
-        return this.sign(value, tooFew)
-      case 'a repeated signer':
-        return round === 1 ? undefined : this.sign(value, [...tooFew, anyOf(conspiracy, tooFew)])
-      case 'a signer from outside the group':
-        return round === 1 ? undefined : this.sign(value, [...tooFew, 'stranger'])
-      case 'the signatures of another instance':
-        return this.sign(value, enough, { ...scope, instance: 'another' })
-      case 'the signatures of another value':
-        return { value, signatures: this.sign('another', enough).signatures }
-      case 'a value that is not allowed':
-        // The usual values are orders such as "attack" and "retreat".
-        return this.sign('surrender', enough)
-    }
-  }
-
-  /**
-   * Begins a chain with the traitors' genuine signatures, if any, and completes it with zeros in honest nodes' names.
-   */
-  private forgeSignatures(value: Value, round: number): SignedValue {
-    const { sender, honest } = this.conspiracy
-    const genuine = this.hasSender ? this.signers.slice(0, round - 1) : []
-    const victims = [...new Set([sender, ...honest])].filter((id) => !genuine.includes(id))
-
-    const madeUp = victims.slice(0, round - genuine.length).map((signer) => ({ signer, signature: new Uint8Array(4) }))
-    return { value, signatures: [...this.sign(value, genuine).signatures, ...madeUp] }
-  }
-
-  /** Whether the traitors have the sender among them, and so can begin a valid chain. */
-  private get hasSender(): boolean {
-    return this.signers[0] === this.conspiracy.sender
-  }
-
-  /** Returns the value with a chain of these nodes' signatures, in this order. */
-  private sign(value: Value, signers: readonly NodeId[], scope = this.scope): SignedValue {
-    let message: SignedValue = { value, signatures: [] }
-    for (const self of signers)
-      message = countersigned({ self, ...this.conspiracy.signatures.port(self) }, scope, message)
-    return message
   }
 }

@@ -5,7 +5,8 @@ import type { EngineEnvironment } from '../../member/index.ts'
 // "persisted" when the engine hands it to the journal, and "durable" only later, when the journal has synced it.
 //
 // The simulator's invariants need to know an engine's durable state. `countingDurable` counts the durable records, and
-// `EngineObserver` builds that state from them.
+// `EngineObserver` builds that state from them. For example, an engine has persisted five records, of which three are
+// durable. Reading `durable` then applies those three to the durable state, and leaves two in `pending`.
 
 /** The environment that a member gives its engine. */
 export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots

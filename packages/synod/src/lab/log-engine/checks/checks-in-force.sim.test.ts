@@ -7,8 +7,9 @@ import { checkNames } from './store-checks.ts'
 import type { StoreSettings } from '../tested-engine.ts'
 
 // Goal: no check of the simulator is silently off. A check is "in force" in a run once it has had something to verify.
-// Method: run shortened plans of the campaign until each check has been in force. Only those plans are run that can
-// help a check which is still missing.
+// Method: draw short random plans (the settings and faults of a run), and run them until each check has been in force.
+// Some checks need a special plan, such as one with admin operations. To save time, other plans are skipped until those
+// checks have been in force.
 
 /** The number of plans that are drawn for each engine. */
 const seeds = 200
@@ -45,8 +46,15 @@ const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
   [checkNames.fence]: hasExtraClients,
 }
 
-function canHelp(plan: Plan, check: string): boolean {
+/** Whether the plan has what the check needs. Any plan suits a check that `needs` does not list. */
+function suits(plan: Plan, check: string): boolean {
   return needs[check]?.(plan) ?? true
+}
+
+/** Whether the plan suits a missing check that has special needs. Once no such check is missing, any plan will do. */
+function isWorthRunning(plan: Plan, missing: readonly string[]): boolean {
+  const withSpecialNeeds = missing.filter((check) => check in needs)
+  return withSpecialNeeds.length === 0 || withSpecialNeeds.some((check) => suits(plan, check))
 }
 
 /** Returns the names of a subject's checks. Every run declares all of them, even an empty run. */
@@ -71,9 +79,7 @@ function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Si
 
   for (let seed = 0; seed < seeds && runs < runsMax && missing.length > 0; seed++) {
     const plan = shortPlan(subject, seed)
-    // While checks with special needs are missing, skip the plans that can help none of them.
-    const rare = missing.filter((name) => name in needs)
-    if (rare.length > 0 && !rare.some((name) => canHelp(plan, name))) continue
+    if (!isWorthRunning(plan, missing)) continue
 
     const { checks } = simulate(subject, plan)
     missing = missing.filter((name) => checks?.get(name) !== true)
@@ -88,7 +94,7 @@ function rarelyPlanned<Simulated extends SimulatedNode, Node>(subject: Subject<S
   const plans = Array.from({ length: seeds }, (_, seed) => shortPlan(subject, seed))
 
   const plansMin = (seeds * 4) / 100
-  return checksOf(subject).filter((name) => plans.filter((plan) => canHelp(plan, name)).length < plansMin)
+  return checksOf(subject).filter((name) => plans.filter((plan) => suits(plan, name)).length < plansMin)
 }
 
 test('the plans of each engine give every check something to do', () => {

@@ -6,6 +6,10 @@ import type { Mark, RepairNode, RepairView } from './repair-view.ts'
 // only if further faults follow at the right moment. So the invariant does not wait for the harm, but checks what the
 // member has made sure of when it stops.
 //
+// For example, c votes for b in term 5, and loses that record. If c resumed in term 4, it could vote for a in term 5
+// too, and both could win. So c must first hear from b and adopt term 5, unless a newer decision has made b's candidacy
+// hopeless.
+//
 // A `Mark` is a term and an index, by which voters compare logs. `view` reads the state of Raft or Multi-Paxos. An
 // invariant's `watch` returns the function that checks a node after each event, and describes a violation if it finds
 // one. `precondition` says when the invariant is really put to the test.

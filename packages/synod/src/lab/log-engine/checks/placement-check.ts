@@ -1,13 +1,8 @@
-import { isJoint, type Index, type Milliseconds, type NodeId } from '../../../core/index.ts'
-import type { Member } from '../../../member/index.ts'
-import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts'
-import type { Check, Plan, RunContext, SimulatedNode } from '../../../simulator/index.ts'
-import { clockJumpsAndResetsIn, longestDraw, transfersIn, type Period } from './plan-timing.ts'
+import type { Milliseconds, NodeId } from '../../../core/index.ts'
+import { declareCheck, type Check, type Plan, type RunContext } from '../../../simulator/index.ts'
+import { CalmDetector, type Sampled } from './calm-detector.ts'
+import { transfersIn } from './plan-timing.ts'
 import { checkNames } from './store-checks.ts'
-import { hasFault } from './has-fault.ts'
-
-/** What the check reads of a member. */
-type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
 
 interface Cluster {
   readonly electionTimeout: Milliseconds
@@ -30,26 +25,19 @@ const operatorsChoiceTimeouts = 300
  *
  * 1. Leadership moves only to a higher priority.
  * 2. Leadership reaches the highest priority by the end of that voter's probation.
+ *
+ * For example, with a probation of 10 election timeouts, any election is allowed in the first 12 calm timeouts. After
+ * 22, a voter with the highest priority must lead.
  */
-export class PlacementCheck<Simulated extends Checked> {
+export class PlacementCheck<Simulated extends Sampled> {
   private readonly context: RunContext<Simulated>
   private readonly cluster: Cluster
   private readonly settlingCheck: Check
   /** The times at which an operator asks for a leadership transfer. */
   private readonly transferTimes: readonly Milliseconds[]
-  /**
-   * The periods with connection resets, clock jumps or leadership transfers. These can cause an election, but they
-   * leave no trace in a machine's state, so they are taken from the run's plan.
-   */
-  private readonly disturbances: readonly Period[]
-  /** The longest time that a message and a disk sync take together, without faults or bottlenecks. */
-  private readonly normalDelayMax: Milliseconds
+  private readonly calm: CalmDetector<Simulated>
   /** The last leader that an earlier sample saw. */
   private previousLeader: NodeId | undefined
-  /** The commit index at the previous sample. */
-  private previousCommitIndex: Index = 0
-  /** The voters at the previous sample, from `describeVoters`. */
-  private previousVoters = ''
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
 
@@ -57,11 +45,8 @@ export class PlacementCheck<Simulated extends Checked> {
     this.context = context
     this.cluster = cluster
     this.settlingCheck = declareCheck(context, checkNames.placement)
-    this.normalDelayMax = longestDraw(plan.latency) + longestDraw(plan.syncTime)
-
-    const transfers = transfersIn(plan)
-    this.transferTimes = transfers.map(({ at }) => at)
-    this.disturbances = [...clockJumpsAndResetsIn(plan), ...transfers]
+    this.calm = new CalmDetector(context.world, plan, cluster.electionTimeout)
+    this.transferTimes = transfersIn(plan).map(({ at }) => at)
   }
 
   /**
@@ -77,12 +62,8 @@ export class PlacementCheck<Simulated extends Checked> {
     const { world } = this.context
     const newest = this.bestInformedMember()
 
-    // A change of the voters, or a restart of one, ends the calm.
-    const voters = newest === undefined ? '' : this.describeVoters(newest)
-    const isCalm = newest !== undefined && voters === this.previousVoters && this.isCalm(newest)
+    const isCalm = this.calm.sample(newest)
     this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / samplesPerTimeout : 0
-    this.previousVoters = voters
-    this.previousCommitIndex = newest?.status.decided ?? 0
 
     const leader = newest?.status.leader
     if (leader !== undefined && this.calmTimeouts > recoveryTimeouts) {
@@ -101,39 +82,6 @@ export class PlacementCheck<Simulated extends Checked> {
     const machines = [...world.nodes.values()].filter(({ id }) => world.isUp(id))
     const members = machines.flatMap(({ member }) => member ?? [])
     return members.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)[0]
-  }
-
-  /** Lists a member's voters as text, each with its `life`: a counter that a restart changes. */
-  private describeVoters({ status }: Simulated): string {
-    return status.membership.voters.map((id) => `${id} ${this.context.world.node(id).life}`).join()
-  }
-
-  /** Whether all voters of this member's membership are healthy, caught up and fast enough to avoid elections. */
-  private isCalm({ status: { membership } }: Simulated): boolean {
-    const { world } = this.context
-    const { electionTimeout } = this.cluster
-    // In a joint membership, the voters are still changing.
-    if (isJoint(membership)) return false
-
-    const isDisturbed = this.disturbances.some(
-      ({ at, for: duration }) => at <= world.now && world.now < at + duration + electionTimeout,
-    )
-    if (isDisturbed) return false
-    // `bottlenecks` are the run's permanently slow links, disks and stores. A slow link alone can cause elections.
-    if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
-
-    return membership.voters.every((id) => {
-      const { member } = world.node(id)
-      // Only current faults count: a member whose disk was damaged earlier is calm once it is healthy again.
-      if (member === undefined || hasFault(world, id, membership.voters)) return false
-
-      // A slow voter can cause elections too. Applying an entry may take several steps, so that time counts four times.
-      const delay = this.normalDelayMax + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
-      if (delay > electionTimeout / 3) return false
-
-      const isWillingToLead = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
-      return isWillingToLead && member.applied >= this.previousCommitIndex
-    })
   }
 
   /** Checks rule 1: if leadership has moved since the previous sample, the new leader has a higher priority. */

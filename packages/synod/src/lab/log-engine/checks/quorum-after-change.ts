@@ -1,5 +1,6 @@
 import type { FaultModel, Membership, MembershipChange, NodeId } from '../../../core/index.ts'
 import type { Answer, Check, SimulatedNode, World } from '../../../simulator/index.ts'
+import { currentFaults, type KnownFault } from './lasting-faults.ts'
 
 /** A request to change the membership. */
 interface Request {
@@ -7,14 +8,6 @@ interface Request {
   readonly changes: readonly MembershipChange[]
   /** The machines that had a fault when it was made. */
   readonly faults: ReadonlyMap<NodeId, KnownFault>
-}
-
-/** A fault that a machine had at some moment. */
-interface KnownFault {
-  /** Completes a sentence about the machine, such as "is down". */
-  readonly text: string
-  /** Whether the machine has been unable to store and acknowledge entries ever since. */
-  lasts(): boolean
 }
 
 /**
@@ -44,11 +37,7 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
   /** Records a request, with the faults that exist now. The returned function must be called with the response. */
   requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
     const voterChanges = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
-    const faults = new Map<NodeId, KnownFault>()
-    for (const id of this.world.nodes.keys()) {
-      const fault = this.faultOf(id)
-      if (fault !== undefined) faults.set(id, fault)
-    }
+    const faults = currentFaults(this.world)
 
     // A run's report says which checks it has put to the test. For this check, that needs a member with a fault.
     const hasEverStarted = (id: NodeId): boolean => this.world.node(id).life > 0
@@ -97,50 +86,5 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       return type === 'promote' ? !wasVoter && isVoter : wasVoter && !isVoter
     }
     return [...this.requests].find(({ changes }) => changes.some(isCause))
-  }
-
-  /** Returns a fault that keeps this machine from acknowledging entries now, or undefined if it has none. */
-  private faultOf(id: NodeId): KnownFault | undefined {
-    // No time has passed yet, so `lasts` just says whether the machine has the fault.
-    return this.possibleFaults(id).find((fault) => fault.lasts())
-  }
-
-  /**
-   * Returns each fault that a machine can have, with a test of whether it has had that fault from now until the test.
-   *
-   * Seeing the fault at both times is not enough. A machine that is down at both may have run in between, for example.
-   * So each test also makes sure that the machine has made no progress, by comparing a counter with its present value.
-   */
-  private possibleFaults(id: NodeId): KnownFault[] {
-    const { world } = this
-    const node = world.node(id)
-
-    // `life` increases at every start and crash.
-    const lifeBefore = node.life
-    const isSameLife = (): boolean => node.life === lifeBefore
-
-    const syncsBefore = node.syncs
-    const hasNotSynced = (): boolean => node.syncs === syncsBefore
-
-    // `shortage` is the error of a full disk, and undefined while there is space.
-    const { disk } = node
-    const shortageBefore = disk.shortage
-    const isDiskStillFull = (): boolean => shortageBefore !== undefined && disk.shortage === shortageBefore
-
-    // `received` counts the messages from each peer.
-    const receivedCounts = (): string => [...node.received.values()].join()
-    const receivedBefore = receivedCounts()
-    const hasReceivedNothing = (): boolean => receivedCounts() === receivedBefore
-    const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
-
-    return [
-      { text: 'is down', lasts: () => !world.isUp(id) && isSameLife() },
-      { text: 'is paused', lasts: () => node.stalled && hasNotSynced() },
-      { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && hasNotSynced() },
-      { text: 'has a full disk', lasts: () => isDiskStillFull() && isSameLife() },
-      // A machine that is cut off may still work: a leader that has become the only voter needs no messages to commit
-      // entries. It would sync those entries, so this fault counts only while the machine syncs nothing.
-      { text: 'receives no messages', lasts: () => isCutOff() && hasReceivedNothing() && hasNotSynced() },
-    ]
   }
 }

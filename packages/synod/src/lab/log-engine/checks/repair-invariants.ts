@@ -3,7 +3,11 @@ import type { RepairNode, RepairView } from './repair-view.ts'
 
 // The invariant for the end of a repair, in which a member that has lost journal records fetches them from its peers.
 // Ending too early does harm only if further faults follow at the right moment. So the invariant does not wait for the
-// harm, but checks what the member has when it ends the repair.
+// harm, but checks what the member has when it ends the repair. For example:
+//
+// 1. c has the entries 1 to 9 on its disk, and the cluster has decided those up to 7.
+// 2. c restarts without the entries 5 to 9, and begins a repair.
+// 3. The invariant is violated if c ends the repair before it has recovered entry 7. It does not ask for 8 and 9.
 //
 // `view` reads the state of Raft or Multi-Paxos. An invariant's `watch` returns the function that checks a node after
 // each event, and describes a violation if it finds one. `precondition` says when it is really put to the test.

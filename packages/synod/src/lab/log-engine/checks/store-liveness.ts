@@ -1,12 +1,12 @@
 import { isJoint, membersOf } from '../../../core/index.ts'
 import type { Membership, Milliseconds, NodeId } from '../../../core/index.ts'
-import type { StoreOperation } from '../../../history/index.ts'
-import type { Answer, Service, World } from '../../../simulator/index.ts'
+import type { Service, World } from '../../../simulator/index.ts'
 import { storeService } from '../store/store-service.ts'
 import { pace } from '../store/store-workload.ts'
 import type { StoreMember, StoreSettings } from '../tested-engine.ts'
 import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
 import { CoreSelection, type MemberKnowledge } from './core-selection.ts'
+import { Probes, type Submit } from './probes.ts'
 
 /** What the check needs from its run. */
 interface Parts extends MemberKnowledge {
@@ -17,12 +17,11 @@ interface Parts extends MemberKnowledge {
   readonly commandsPerSync: number
   /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
-  submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
+  readonly submit: Submit
 }
 
 /** A generous estimate of a round trip: it is longer than the mean of the slowest network that a run can have. */
 const roundTrip = pace / 20
-const probeRetryDelay = pace / 4
 
 /**
  * Checks that a simulated store makes progress again once a run's faults have ended. The simulator uses it as follows:
@@ -36,12 +35,13 @@ export class StoreLiveness<Message, Durable> {
   readonly coreSelection: CoreSelection<Message, Durable>
   private readonly world: World<StoreMember<Message, Durable>>
   private readonly parts: Parts
-  private readonly probes = new Map<NodeId, 'pending' | 'ok'>()
+  private readonly probes: Probes<StoreMember<Message, Durable>>
 
   constructor(world: World<StoreMember<Message, Durable>>, parts: Parts) {
     this.world = world
     this.parts = parts
     this.coreSelection = new CoreSelection(world, parts)
+    this.probes = new Probes(world, parts.submit)
   }
 
   /** Returns the extra time that the core needs to catch up. No fixed time would be enough for a log of any length. */
@@ -75,8 +75,8 @@ export class StoreLiveness<Message, Durable> {
     const core = this.obligedMembers(chosenCore)
     const members = core.map((id) => this.world.node(id).member)
 
-    for (const id of core) if (!this.probes.has(id)) this.probe(id)
-    const answered = core.filter((id) => this.probes.get(id) === 'ok')
+    for (const id of core) this.probes.sendIfNeeded(id)
+    const answered = core.filter((id) => this.probes.hasSucceeded(id))
 
     if (this.servesThroughOutsideLeader(core, answered)) return true
 
@@ -150,23 +150,6 @@ export class StoreLiveness<Message, Durable> {
     return storeService(world, members, { spare, isLeaderStable, hasLongDelays, commandsPerSync })
   }
 
-  /** Submits a write at this member. If the write fails, the probe is forgotten, so that `settled` sends another. */
-  private probe(id: NodeId): void {
-    const { world } = this
-    this.probes.set(id, 'pending')
-
-    const client = `probe of ${id}`
-    const operation: StoreOperation = { type: 'put', key: 'probe', value: id }
-    const onAnswer = (how: Answer): void => {
-      if (how === 'ok') this.probes.set(id, 'ok')
-      else world.schedule.after(probeRetryDelay, () => this.probes.delete(id))
-    }
-    const submit = (): void => this.parts.submit(id, client, operation, onAnswer)
-
-    // Submit the write in an event of its own at that member, which `world.act` runs.
-    world.schedule.after(0, () => world.act(id, submit))
-  }
-
   /** Describes a member's state, for the report of a liveness violation. */
   waitsFor(id: NodeId): string {
     const { member, halted } = this.world.node(id)
@@ -181,7 +164,7 @@ export class StoreLiveness<Message, Durable> {
     text += this.parts.observed.get(id)?.asks ?? ''
     if (this.parts.extraClients?.hasLeases(id) === true) text += ', has leases'
     if (repairing) text += ', is being repaired'
-    if (this.probes.get(id) !== 'ok') text += ', its write is unanswered'
+    if (!this.probes.hasSucceeded(id)) text += ', its write is unanswered'
     return text
   }
 }

@@ -1,25 +1,10 @@
-import type { FaultModel, Index, Membership, Milliseconds, NodeId } from '../../../core/index.ts'
-import type { Member } from '../../../member/index.ts'
+import type { Membership, NodeId } from '../../../core/index.ts'
 import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts'
-import type { Check, RunContext, SimulatedNode, World } from '../../../simulator/index.ts'
+import type { Check, RunContext, World } from '../../../simulator/index.ts'
 import { Facts } from './facts.ts'
 import { hasFault } from './has-fault.ts'
 import { checkNames } from './store-checks.ts'
-
-/** What the check reads of a member. */
-type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'phase' | 'health'>
-
-interface Cluster {
-  readonly faultModel: FaultModel
-  readonly electionTimeout: Milliseconds
-  /** The Byzantine members, whose reports are not checked. */
-  readonly liars: ReadonlySet<NodeId>
-}
-
-/** How many election timeouts a member may take to notice that a peer is silent, and to notice any other change. */
-const timeoutsToNotice = { silence: 6, other: 12 }
-/** How long network faults may delay the news of a change. */
-const transitMax: Milliseconds = 4000
+import { VoterFailures, type Inspected, type InspectedCluster } from './voter-failures.ts'
 
 /**
  * Each member reports a "tolerance": the number of further failures that the cluster can survive. This class compares
@@ -29,28 +14,23 @@ const transitMax: Milliseconds = 4000
  *   messages with it, stored no entries or applied no entries.
  * - It must not be too low. Once all voters have been healthy for a long time, a member must count them all.
  *
- * To measure "a long time", an inspection describes what it sees as facts, such as "b has synced 17 times". If ten
- * inspections in a row see that same fact, then b has synced nothing for about ten election timeouts. `Facts` does this
- * counting, and calls the count the fact's "age".
+ * To measure "a long time", an inspection notes what it sees in `Facts`. A fact's "age" is the number of inspections in
+ * a row that have noted it.
  */
-export class ToleranceCheck<Simulated extends Checked> {
+export class ToleranceCheck<Simulated extends Inspected> {
   /** Receives the violations. */
   private readonly check: Check
   private readonly world: World<Simulated>
-  private readonly cluster: Cluster
+  private readonly cluster: InspectedCluster
+  private readonly failures: VoterFailures<Simulated>
   /** For each member, the facts that held at its latest inspection. */
   private readonly facts = new Map<NodeId, Facts>()
-  /** For each machine, its number of disk syncs, and the highest log index that those can have stored. */
-  private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
-  /** The highest index that any honest member has appended to its log. */
-  private appended: Index = 0
-  /** The highest index that any honest member has applied, which is certainly committed. */
-  private committed: Index = 0
 
-  constructor(stage: RunContext<Simulated>, cluster: Cluster) {
+  constructor(stage: RunContext<Simulated>, cluster: InspectedCluster) {
     this.check = declareCheck(stage, checkNames.tolerance)
     this.world = stage.world
     this.cluster = cluster
+    this.failures = new VoterFailures(stage.world, cluster)
   }
 
   /** Inspects all members now, and then once per election timeout. */
@@ -58,30 +38,12 @@ export class ToleranceCheck<Simulated extends Checked> {
     const { world, cluster } = this
     const honest = [...world.nodes.values()].filter(({ id }) => world.isUp(id) && !cluster.liars.has(id))
 
-    for (const { member } of honest) {
-      this.appended = Math.max(this.appended, member?.status.lastIndex ?? 0)
-      this.committed = Math.max(this.committed, member?.applied ?? 0)
-    }
-
-    // A sync since the last inspection can have stored at most what has been appended by now.
-    for (const { id, syncs } of honest) {
-      const hasSynced = this.stored.get(id)?.syncs !== syncs
-      if (hasSynced) this.stored.set(id, { syncs, index: this.appended })
-    }
-
+    this.failures.noteProgress(honest)
     for (const { id, member } of honest) {
-      if (member?.phase === 'running' && this.isIdle(id)) this.inspect(id, member)
+      if (member?.phase === 'running' && this.failures.canNotice(id)) this.inspect(id, member)
     }
 
     world.schedule.after(cluster.electionTimeout, () => this.run())
-  }
-
-  /**
-   * Whether a member is up to date with its events. One that is paused, or has events queued, cannot notice anything.
-   */
-  private isIdle(id: NodeId): boolean {
-    const { stalled, waiting } = this.world.node(id)
-    return !stalled && waiting.length === 0
   }
 
   private inspect(id: NodeId, member: Simulated): void {
@@ -101,7 +63,7 @@ export class ToleranceCheck<Simulated extends Checked> {
     this.facts.set(id, facts)
 
     // Compute the actual tolerance, from the failures that the member has had time to notice.
-    const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
+    const failures = new Map(voters.map((voter) => [voter, this.failures.failureOf(voter, id, facts)]))
     const actual = this.spareVoters(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
       this.check.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
@@ -120,43 +82,8 @@ export class ToleranceCheck<Simulated extends Checked> {
     const isTooLow = tolerance < actual && this.areHealthy(voters)
     if (!isTooLow) return
     const age = facts.noteAndAge('too low')
-    if (age > this.inspectionsToNotice) fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
-  }
-
-  /** The number of inspections within which a member must notice a change other than silence. */
-  private get inspectionsToNotice(): number {
-    return timeoutsToNotice.other + transitMax / this.cluster.electionTimeout
-  }
-
-  /** Returns why `observer` must not count the voter `id`, or undefined if it cannot have noticed a reason yet. */
-  private failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
-    const { member, life, syncs, received } = this.world.node(id)
-    // `received` counts a machine's messages from each peer. If the count stands still, that peer has sent nothing.
-    const framesHeard = this.world.node(observer).received.get(id)
-    const isPeer = id !== observer
-    if (isPeer && facts.noteAndAge(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
-
-    // The remaining failures are visible only through the voter's own reports. A Byzantine voter may lie in those.
-    if (member === undefined || this.cluster.liars.has(id)) return undefined
-
-    // These facts age only while the voter is able to notice and report them.
-    const hasLongBeenTrue = (fact: string): boolean =>
-      facts.noteAndAge(`${id} ${life} ${fact}`, this.isIdle(id)) > this.inspectionsToNotice
-    if (isPeer && hasLongBeenTrue(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`
-
-    const lacksCommittedEntries = (this.stored.get(id)?.index ?? 0) < this.committed
-    if (lacksCommittedEntries && hasLongBeenTrue(`synced ${syncs}`)) return 'stores no entries'
-
-    // If all disks are slow, an election takes many timeouts. Even a healthy voter applies nothing during that time.
-    if (this.areAllDisksSlow()) return undefined
-    if (member.applied < this.committed && hasLongBeenTrue(`applied ${member.applied}`)) return 'applies no entries'
-    return undefined
-  }
-
-  /** Whether a sync takes longer than an election timeout on every machine, as in the last phase of some runs. */
-  private areAllDisksSlow(): boolean {
-    const machines = [...this.world.nodes.values()]
-    return machines.every(({ disk }) => (disk.faults.syncTime ?? 0) > this.cluster.electionTimeout)
+    if (age > this.failures.inspectionsToNotice)
+      fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
   /** Whether these members have no fault, have caught up, and are connected by links that are not too slow. */
@@ -167,7 +94,7 @@ export class ToleranceCheck<Simulated extends Checked> {
     return voters.every((id) => {
       const { member, disk } = world.node(id)
       const isFaulty = cluster.liars.has(id) || disk.isDamaged || hasFault(world, id, voters)
-      return !isFaulty && member?.applied === this.committed
+      return !isFaulty && member?.applied === this.failures.committed
     })
   }
 

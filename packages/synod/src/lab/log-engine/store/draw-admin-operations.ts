@@ -1,53 +1,13 @@
-import { choose, present, random, type NodeId, type RandomState } from '../../../core/index.ts'
-import {
-  chance,
-  pick,
-  type Administration,
-  type AdministrationContext,
-  type AdminOperation,
-} from '../../../simulator/index.ts'
+import { choose, random, type NodeId, type RandomState } from '../../../core/index.ts'
+import type { Administration, AdministrationContext, AdminOperation } from '../../../simulator/index.ts'
 import { describeOperation, type EngineAdminOperation } from './admin-operations.ts'
+import { kinds, KindsWithoutStrikes, KindsWithStrikes, type Kind } from './operation-kinds.ts'
 
 // Draws the admin operations of a simulated Raft or Multi-Paxos run: membership changes and leadership transfers. This
 // happens before the run, when nobody knows which of them will succeed. So most operations list candidates in `of`, and
 // later apply to the first one for which they make sense.
 //
 // Some runs also have "strikes": faults that wait for a particular moment, such as a membership change.
-
-/** The kind of an operation, which is in its field `type`. */
-type Kind = EngineAdminOperation['type']
-
-/** The kinds for runs without strikes. A kind that is listed more often is drawn more often. */
-const kinds: readonly Kind[] = [
-  'addVoter',
-  'addVoter',
-  'addVoter',
-  'addLearner',
-  'addLearner',
-  'promote',
-  'promote',
-  'demote',
-  'remove',
-  'remove',
-  'removeLeader',
-  'removeDown',
-  'replace',
-  'replace',
-  'replace',
-  'update',
-  'transfer',
-  'transfer',
-]
-
-/**
- * The kinds for runs with strikes. A strike needs a change that really happens, so these lists suit the cluster's
- * expected state: it has `few` voters, it has so `many` that it can spare one, or it has a learner to promote.
- */
-const kindsWithStrikes = {
-  few: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
-  many: ['remove', 'remove', 'demote', 'demote', 'removeLeader', 'replace', 'replace', 'addVoter'],
-  withLearner: ['promote', 'promote', 'replace'],
-} as const satisfies Record<string, readonly Kind[]>
 
 /** All names under which operations are counted. */
 export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
@@ -57,8 +17,6 @@ const addedNodesMax = 12
 
 /** An operation lists up to this many nodes to which it may be sent. */
 const recipientsMax = 4
-/** The typical time for which a change is still in progress, in milliseconds. */
-const changeDuration = 50
 
 /** Tells the simulator how to draw an operation for each of the given times, and how to describe one. */
 export const engineAdministration: Administration = {
@@ -77,22 +35,20 @@ class OperationGenerator {
   private readonly known: NodeId[]
   /** The number in the name of the last added node. They are named n1, n2 and so on. */
   private addedNodes = 0
-  /** The time of the latest `replace` operation. */
-  private replacedAt = -Infinity
-  /** An estimate of the cluster's size after the operations so far. Used only in runs with strikes. */
-  private readonly expected: { voters: number; learners: number }
+  private readonly kindsWithoutStrikes = new KindsWithoutStrikes()
+  private readonly kindsWithStrikes: KindsWithStrikes
 
   constructor(stream: RandomState, context: AdministrationContext) {
     this.stream = stream
     this.context = context
     this.known = [...context.nodes]
-    this.expected = { voters: context.nodes.length, learners: 0 }
+    this.kindsWithStrikes = new KindsWithStrikes(context.nodes.length)
   }
 
   /** Draws the operation for the time `at`, with the nodes to send it to and the new nodes that it needs. */
   adminOperation(at: number): AdminOperation {
     const hasStrikes = this.context.hasStrikes === true
-    const type = hasStrikes ? this.drawKindWithStrikes() : this.drawKindWithoutStrikes(at)
+    const type = hasStrikes ? this.kindsWithStrikes.draw(this.stream) : this.kindsWithoutStrikes.draw(this.stream, at)
     // The operation may be sent to any of a few nodes. An added node may not have joined yet, and would reject it. A
     // strike needs the change to happen, so runs with strikes send only to initial nodes.
     const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, recipientsMax)
@@ -101,49 +57,10 @@ class OperationGenerator {
     const knownBefore = new Set(this.known)
     const operation = this.drawOperation(type)
     const added = this.known.filter((id) => !knownBefore.has(id))
-    this.updateExpectedSize(operation)
+    this.kindsWithStrikes.assumeEffectOf(operation)
 
     const newcomers = added.map((id) => ({ id, after: this.drawStartDelay() }))
     return { at, nodes, type, newcomers, operation }
-  }
-
-  /** Draws a kind that is likely to take effect, and to keep the cluster near its size. */
-  private drawKindWithStrikes(): Kind {
-    const { stream, expected } = this
-    if (expected.learners > 0 && chance(stream, 0.7)) return pick(stream, kindsWithStrikes.withLearner)
-    return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
-  }
-
-  /** Assumes that the operation takes effect. `removeLeader` and `removeDown` are not counted. */
-  private updateExpectedSize(operation: EngineAdminOperation): void {
-    const { expected } = this
-    const { type } = operation
-
-    if (type === 'addVoter' || type === 'promote') expected.voters++
-    if (type === 'demote' || type === 'remove') expected.voters--
-    if (type === 'addLearner' || type === 'demote') expected.learners++
-    if (type === 'promote') expected.learners--
-    if (type !== 'replace') return
-
-    // A `replace` leaves at least one of the old voters, and promotes either all learners or none.
-    const leaving = Math.min(operation.count, expected.voters - 1)
-    const promoted = operation.promoted.length === 0 ? 0 : expected.learners
-    expected.voters += operation.added.length + promoted - leaving
-    expected.learners += (operation.demoted ? leaving : 0) - promoted
-  }
-
-  /**
-   * Draws a kind from `kinds`. A `replace` goes through a joint membership, in which both the old and the new voters
-   * count. Just after one, a leadership transfer is preferred, so that a new leader has to finish that change.
-   */
-  private drawKindWithoutStrikes(at: number): Kind {
-    const isReplacing = at - this.replacedAt < changeDuration
-    const isTransfer = isReplacing && random(this.stream) < 0.7
-    const type = isTransfer
-      ? 'transfer'
-      : present(kinds[choose(this.stream, kinds.length)], 'the list of operation kinds must not be empty')
-    if (type === 'replace') this.replacedAt = at
-    return type
   }
 
   /** Draws the delay before a new machine starts, or null if it never does. */

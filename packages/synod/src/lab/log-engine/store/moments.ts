@@ -1,5 +1,6 @@
 import type { EngineStatus, Index, Membership, NodeId, Term } from '../../../core/index.ts'
 import type { CurrentRoles, Moment } from '../../../simulator/index.ts'
+import { DistinctChanges } from './distinct-changes.ts'
 
 /** The parts of a member from which its moments are derived. */
 export interface WatchedMember {
@@ -31,15 +32,16 @@ interface Previous {
  *
  * It is shown each member after each event, and compares the member's status with the previous one. It needs nothing
  * but that status, so it works with every log engine.
+ *
+ * Most moments are reported at each member at which they happen. Those that concern the whole cluster (`campaign`,
+ * `decided`, `changeLogged` and `changeCommitted`) are normally reported only at the first member to get there.
  */
 export class Moments {
   /** Called for each moment, with the member at which it happened. */
   listener: ((moment: Moment, id: NodeId) => void) | undefined
   private readonly previousByMember = new Map<NodeId, Previous>()
-  /** Every membership that has been in any member's log, as `rolesText` describes it. */
-  private readonly loggedMemberships = new Set<string>()
-  /** Every membership that any member has committed, in the same form. */
-  private readonly committedMemberships = new Set<string>()
+  private readonly loggedChanges = new DistinctChanges()
+  private readonly committedChanges = new DistinctChanges()
   /** The highest index that any member has decided. */
   private highestDecided: Index = 0
   private highestTerm: Term = 0
@@ -140,9 +142,10 @@ export class Moments {
   private observeMembership(id: NodeId, previous: Previous): void {
     const { membership, committedMembership } = previous.member.status
 
-    // Comparing the objects is only a quick first test. `noteChange` compares the roles in them.
+    // Comparing the objects is only a quick first test. `DistinctChanges` compares the roles in them.
     if (membership !== previous.membership) {
-      const isMoment = this.noteChange(id, previous.membership, membership, this.loggedMemberships)
+      const isLeader = id === this.current.leader
+      const isMoment = this.loggedChanges.record(previous.membership, membership, { isLeader })
       if (isMoment) {
         this.updateRoles(membership)
         this.report('changeLogged', id)
@@ -151,7 +154,8 @@ export class Moments {
     previous.membership = membership
 
     if (committedMembership !== previous.committedMembership) {
-      const isMoment = this.noteChange(id, previous.committedMembership, committedMembership, this.committedMemberships)
+      const isLeader = id === this.current.leader
+      const isMoment = this.committedChanges.record(previous.committedMembership, committedMembership, { isLeader })
       if (isMoment) this.report('changeCommitted', id)
     }
     previous.committedMembership = committedMembership
@@ -161,26 +165,4 @@ export class Moments {
     const leaving = this.current.voters.filter((voter) => !voters.includes(voter))
     this.current = { ...this.current, voters, learners, leaving }
   }
-
-  /**
-   * Called when a member's membership object has changed from `before` to `after`. Adds the new membership to
-   * `seenBefore`, and returns whether the change is a moment to report.
-   *
-   * Every member makes the same change sooner or later, so normally only the first to make it counts. But an earlier
-   * membership can return, as when a voter is demoted and promoted again. So a change at the leader always counts.
-   */
-  private noteChange(id: NodeId, before: Membership | undefined, after: Membership, seenBefore: Set<string>): boolean {
-    const text = rolesText(after)
-    // A node that is added later begins with an empty membership, which is not a change.
-    const isFirst = !seenBefore.has(text) && after.voters.length > 0
-    seenBefore.add(text)
-
-    const isChangeAtLeader = id === this.current.leader && before !== undefined && rolesText(before) !== text
-    return isFirst || isChangeAtLeader
-  }
-}
-
-/** Describes who has which role. Memberships that differ only in the members' metadata get the same text. */
-function rolesText({ voters, outgoing, learners }: Membership): string {
-  return [voters, outgoing, learners].join(' / ')
 }

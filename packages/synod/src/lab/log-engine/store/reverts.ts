@@ -1,23 +1,23 @@
 import type { NodeId } from '../../../core/index.ts'
-import type { Member } from '../../../member/index.ts'
 import type { Check } from '../../../simulator/index.ts'
+import {
+  blankMember,
+  hasMarkedDisk,
+  isRepairingLostEnd,
+  witnessesOf,
+  type JournalPlace,
+  type WatchedMember,
+} from './revert-evidence.ts'
 
 // A "revert" is a fault in which a member's disk is replaced by an older copy, as when a virtual machine is restored.
 // The member cannot tell from its own disk. So each member saves "watermarks", which say how far each peer's journal
 // had got. A peer whose watermark is beyond the copy is a "witness". When the reverted member connects to a witness, it
-// must notice its loss, and mark its disk as reverted.
-
-/** How far a journal has got. Places are ordered by epoch first, and then by byte position. */
-interface JournalPlace {
-  readonly epoch: number
-  readonly position: number
-}
-
-/** The parts of a member's process that are read here. `journal.durable` counts the records synced to its journal. */
-type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
-  readonly journal: JournalPlace & { readonly durable: number }
-  readonly state: { readonly runsEngine: boolean }
-}
+// must notice its loss, and mark its disk as reverted. For example:
+//
+// 1. c's disk is copied when its journal is at position 100.
+// 2. c writes up to position 300, and a and b save that as their watermark of c. Both are now witnesses.
+// 3. c restarts on the copy. The revert is "unnoticed" from here on.
+// 4. c connects to a, and learns that it had reached 300. It marks its disk, which ends the unnoticed revert.
 
 /** The parts of a simulated machine that are read here. */
 interface Machine {
@@ -81,9 +81,8 @@ export class Reverts {
     if (id !== this.unnoticed?.id) return false
 
     // Bring `unnoticed` up to date first: the member may have marked its disk since the last call.
-    const hasMarkedDisk = this.members.get(id)?.watermarks?.saved?.isReverted === true
-    if (hasMarkedDisk) this.unnoticed = undefined
-    return !hasMarkedDisk
+    if (hasMarkedDisk(this.members.get(id))) this.unnoticed = undefined
+    return this.unnoticed !== undefined
   }
 
   /** Whether the member's engine has lost records, and does not know it yet. */
@@ -124,11 +123,7 @@ export class Reverts {
    * straight into a repair. The invariants can resume following a reverted member only at a start, so this restarts it.
    */
   private restartIfRepairing(id: NodeId): void {
-    const member = this.members.get(id)
-    // A member's watermarks also list its own earlier processes (`history.runs`). It empties that list when it finds
-    // the end of its journal lost. So an empty list at a member that has synced records shows such a repair.
-    const isRepairing = member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0
-    if (!isRepairing) return
+    if (!isRepairingLostEnd(this.members.get(id))) return
 
     this.unnoticed = undefined
 
@@ -166,7 +161,7 @@ export class Reverts {
       if (this.areAllWitnesses(id, place)) return this.tryRevert(id, place, { isHarmless: false })
 
       const isHarmless = context.persisted(id) === persistedAtCopy
-      const willBeNoticed = !context.isByzantine && this.witnessesOf(id, place).length > 0
+      const willBeNoticed = !context.isByzantine && witnessesOf(id, place, this.members).length > 0
       return isHarmless && willBeNoticed && this.tryRevert(id, place, { isHarmless })
     }
   }
@@ -183,18 +178,8 @@ export class Reverts {
     return { epoch, position }
   }
 
-  /** Returns the members whose saved watermark of `id` is beyond this place. */
-  private witnessesOf(id: NodeId, { epoch, position }: JournalPlace): NodeId[] {
-    const knowsMore = ({ watermarks }: WatchedMember): boolean => {
-      const seen = watermarks?.saved?.peers.get(id)
-      return seen !== undefined && (seen.epoch > epoch || (seen.epoch === epoch && seen.position > position))
-    }
-
-    return [...this.members].filter(([, member]) => knowsMore(member)).map(([peer]) => peer)
-  }
-
   private areAllWitnesses(id: NodeId, place: JournalPlace): boolean {
-    const witnesses = this.witnessesOf(id, place)
+    const witnesses = witnessesOf(id, place, this.members)
     const isRemoved = (peer: NodeId): boolean => this.context.world.nodes.get(peer)?.halted?.code === 'removed'
 
     return [...this.members.keys()].every((peer) => peer === id || isRemoved(peer) || witnesses.includes(peer))
@@ -204,10 +189,8 @@ export class Reverts {
   private tryRevert(id: NodeId, place: JournalPlace, { isHarmless }: Pick<Unnoticed, 'isHarmless'>): boolean {
     if (this.unnoticed !== undefined) return false
 
-    this.unnoticed = { id, witnesses: this.witnessesOf(id, place), isHarmless }
-    // The watermarks of the member's last process are gone with its disk, and must not be read any more. So replace
-    // that process by a blank one, until the member starts again.
-    this.members.set(id, { watermarks: undefined, journal: { ...place, durable: 0 }, state: { runsEngine: false } })
+    this.unnoticed = { id, witnesses: witnessesOf(id, place, this.members), isHarmless }
+    this.members.set(id, blankMember(place))
     return true
   }
 }

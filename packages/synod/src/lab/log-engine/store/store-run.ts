@@ -1,5 +1,5 @@
 import { memberPartsOf } from '../../../assembly/index.ts'
-import { present, Rejected } from '../../../core/index.ts'
+import { present } from '../../../core/index.ts'
 import type { Invariant, Milliseconds, NodeId, Ports } from '../../../core/index.ts'
 import type { StoreOperation } from '../../../history/index.ts'
 import { defaultMemberOptions } from '../../../member/index.ts'
@@ -11,27 +11,25 @@ import { amongHonest } from '../checks/among-honest.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from '../checks/durability-invariants.ts'
 import type { HistoryJudge } from '../checks/judge-history.ts'
 import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
-import { PlacementCheck } from '../checks/placement-check.ts'
-import { QuorumAfterChange } from '../checks/quorum-after-change.ts'
+import type { QuorumAfterChange } from '../checks/quorum-after-change.ts'
 import { ReadCheckedMember } from '../checks/read-checked-member.ts'
 import { ReadChecks } from '../checks/read-checks.ts'
-import { checkReleasedVoters } from '../checks/released-voters.ts'
+import { startHealthChecks } from '../checks/start-health-checks.ts'
 import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
 import { StoreLiveness } from '../checks/store-liveness.ts'
 import { checkStoresAgree } from '../checks/stores-agree.ts'
-import { ToleranceCheck } from '../checks/tolerance-check.ts'
 import { countingDurable } from '../engine-observer.ts'
 import { settingsOf } from '../old-replay-files.ts'
 import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../tested-engine.ts'
 import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
-import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import type { EngineAdminOperation } from './admin-operations.ts'
+import { Administrator } from './administrator.ts'
 import { Bootstrap } from './bootstrap.ts'
 import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
 import { optionsForAdminOperations } from './member-settings.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { StoreClients } from './store-client.ts'
-import { pace } from './store-workload.ts'
 import { StruckStore } from './struck-store.ts'
 
 /**
@@ -75,6 +73,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** Each node's store, from its latest start. */
   private readonly stores = new Map<NodeId, ReplicatedStore>()
   private readonly clients: StoreClients
+  private readonly administrator: Administrator<Message, Durable>
   /** Checks the responses to membership changes. */
   private readonly changesCheck = new MembershipChangesCheck()
   private readonly storesAgree: Check
@@ -123,24 +122,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
-    // These three checks rely on members sharing their health, which they do only with the `watermarks` option. Older
-    // replay files have it turned off.
+    // Members share their health only with the `watermarks` option. Older replay files have it turned off.
     if (watermarks === true) {
       const { faultModel } = tested.engine
-      const check = declareCheck(stage, checkNames.quorumAfterChange)
-      this.quorumCheck = new QuorumAfterChange(stage.world, faultModel, check)
-
-      // `run` makes a check inspect the cluster at regular intervals, for the rest of the run.
-      const tolerance = new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars })
-      tolerance.run()
-
       const priorities = this.settings.leaderPriorities
-      if (priorities !== undefined) {
-        const placement = new PlacementCheck(stage, plan, { electionTimeout, priorities })
-        this.calmTime = placement.calmTime
-        placement.run()
-      }
+      const health = startHealthChecks(stage, plan, { faultModel, electionTimeout, liars: this.liars, priorities })
+      this.quorumCheck = health.quorumCheck
+      this.calmTime = health.calmTime
     }
+    this.administrator = new Administrator(stage, { changesCheck: this.changesCheck, quorumCheck: this.quorumCheck })
 
     this.stage = stage
     this.readChecks = this.createReadChecks()
@@ -229,14 +219,6 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const machine = new SimulatedStore(() => this.stage.world.spendApplyTime(id), budget)
     this.stores.set(id, machine)
 
-    // Checks that all honest members make the same changes in each revision.
-    const agreement: StoreObserver = {
-      changed: (revision, changes) => {
-        const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
-        if (broken !== undefined) this.storesAgree.fail(broken)
-      },
-    }
-
     const options = this.settings.member
     const parts = memberPartsOf<Message, Durable, StoreContext>({
       engine: {
@@ -267,10 +249,20 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const frameSent = (): number => this.stage.world.node(id).lastFrameSent
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
     const extraObservers = this.extraClients?.began(id, member, machine) ?? []
-    machine.observe(agreement, ...extraObservers)
+    machine.observe(this.revisionChecker(id), ...extraObservers)
     this.reverts.started(id, member)
     this.strikeTarget?.started(id, member, machine)
     return member
+  }
+
+  /** Returns a store observer, which checks that all honest members make the same changes in a revision. */
+  private revisionChecker(id: NodeId): StoreObserver {
+    return {
+      changed: (revision, changes) => {
+        const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
+        if (broken !== undefined) this.storesAgree.fail(broken)
+      },
+    }
   }
 
   /** Returns a node as the invariants see it, or undefined until its engine has started for the first time. */
@@ -318,58 +310,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   /** Submits an admin operation at a member. A node without a process does not respond. */
   administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {
-    const { member } = this.stage.world.node(id)
-    if (member === undefined) return
-
-    const request = operation as EngineAdminOperation
-    const { leader, membership } = member.status
-    if (request.type === 'transfer') {
-      // `of` lists the candidates for the successor.
-      const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
-      this.transfer(leader ?? id, to, answer)
-      return
-    }
-
-    const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
-    const changes = changesOf(request, { leader, membership, isDown })
-    if (changes.length === 0) {
-      answer('rejected')
-      return
-    }
-
-    this.changesCheck.asked(changes)
-    const reportToQuorumCheck = this.quorumCheck?.requested(changes)
-    member.change(changes, (outcome) => {
-      // The outcome is the new membership, or an error. Only a `Rejected` error means that nothing has changed.
-      let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
-      if ('membership' in outcome) {
-        how = 'ok'
-        checkReleasedVoters(this.stage, changes, outcome.index)
-      }
-
-      this.changesCheck.answered(changes, how)
-      reportToQuorumCheck?.(how)
-      answer(how)
-    })
-  }
-
-  /**
-   * Sends a leadership transfer to the node that the contacted member considers the leader. If `to` is undefined, the
-   * leader chooses its successor.
-   */
-  private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
-    const { world } = this.stage
-    if (!world.isUp(leader)) {
-      answer('rejected')
-      return
-    }
-
-    // The leader may crash before it handles the request. So a timeout answers too, and the first answer counts.
-    world.schedule.after(10 * pace, () => answer('unknown'))
-    world.act(leader, () => {
-      const isAccepted = world.node(leader).member?.transfer(to) === true
-      answer(isAccepted ? 'ok' : 'rejected')
-    })
+    this.administrator.submit(id, operation as EngineAdminOperation, answer)
   }
 
   /** Called when a client stops waiting for its operation. */

@@ -22,17 +22,18 @@ import {
   type Watch,
 } from '../../../core/index.ts'
 import type { EngineEnvironment } from '../../../member/index.ts'
-
-/** The view of one engine that invariants receive. */
-export interface EngineNode<State> {
-  readonly id: NodeId
-  /** The state in memory. */
-  readonly state: State
-  /** The state that would survive a power failure. */
-  readonly durable: State
-  /** The number of times that the engine has started. */
-  readonly incarnation: number
-}
+import {
+  copyOf,
+  cutPower,
+  makeDurable,
+  recoverFromDisk,
+  stoppedMember,
+  type EngineMember,
+  type EngineNode,
+  type Machine,
+} from './engine-member.ts'
+import { NextEvent } from './next-event.ts'
+import { ReadsInFlight } from './reads-in-flight.ts'
 
 /** Describes a log engine to `logEngineClaims`. */
 export interface LogEngineParts<State, Message, Durable, Node> {
@@ -91,52 +92,10 @@ export function commandOf(origin: NodeId, sequence: number, size = 1): Command {
   return { origin, sequence, checksum: sequence, bytes: new Uint8Array(size) }
 }
 
-/** The state machine of each member. It just lists the decided commands, each as origin and sequence, such as "a17". */
-interface Machine {
-  applied: Index
-  readonly commands: string[]
-}
-
-function copyOf({ applied, commands }: Machine): Machine {
-  return { applied, commands: [...commands] }
-}
-
-/** A disk sync in progress. */
-interface Sync {
-  readonly beganAt: number
-  readonly endsAt: number
-  /** How many records are durable when it ends. */
-  through: number
-}
-
-/** One member: an engine, with the simulated disk, timers and state machine around it. */
-export interface EngineMember<State, Message, Durable> extends EngineNode<State> {
-  engine: LogEngine<State, Message, Durable>
-  /** An engine that is never started. It restores each synced record, and so holds the durable state. */
-  shadow: LogEngine<State, Message, Durable>
-  up: boolean
-  incarnation: number
-  /** All records that the engine has persisted. The first `synced` of them are durable. */
-  journal: Durable[]
-  synced: number
-  syncing: Sync | undefined
-  /** Outgoing messages that wait until the first `after` records are durable. */
-  held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
-  /** The deadline of each timer. */
-  readonly timers: Map<TimerName, number>
-  machine: Machine
-  /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
-  pendingSnapshots: SnapshotId[]
-  /** Disk damage, which a test may set: the positions in `journal` of the records that a start cannot read. */
-  readonly unreadable: Set<number>
-  /** Disk damage, which a test may set: whether the next start finds the snapshot's file gone. */
-  snapshotUnreadable: boolean
-}
-
 /**
  * A small simulator for log engines, such as Raft, without the rest of a server. Only the engines are production code.
- * Their disks, links, clocks and state machines are simple stand-ins. All invariants are checked after
- * every event, and the same seed gives the same run.
+ * Their disks, links, clocks and state machines are simple stand-ins. All invariants are checked after every event, and
+ * the same seed gives the same run.
  *
  * A test drives it directly: it calls `startAll`, acts with `propose`, `crash` or `partition`, and lets time pass with
  * `run` or `until`. The conformance suite (`logEngineClaims`) and the random runs (`playRandomly`) are built on it.
@@ -175,11 +134,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   private readonly nodes = new Map<NodeId, Node>()
   /** For each invariant, the function that checks a node, and describes a violation if it finds one. */
   private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
-  /**
-   * The reads in flight, by read ID. `id` is the member that serves the read. `floor` is the last index that was
-   * decided when the read began, so its read index must be at least that.
-   */
-  private readonly readFloors = new Map<number, { readonly id: NodeId; readonly floor: Index }>()
+  private readonly reads = new ReadsInFlight()
 
   constructor(
     parts: LogEngineParts<State, Message, Durable, Node>,
@@ -204,40 +159,14 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.createMember(id, simpleMembership([]))
   }
 
-  /** Creates a stopped member, whose journal has only the record of this membership. */
   private createMember(id: NodeId, membership: Membership): void {
-    // The `shadow` is a second engine, which only restores the synced records, and so holds the durable state.
-    const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
-    const engine = create()
-    const bootstrap = engine.bootstrap(membership)
-    const shadow = create()
-    shadow.restore(bootstrap)
-
-    const member: EngineMember<State, Message, Durable> = {
-      id,
-      engine,
-      shadow,
-      get state(): State {
-        return this.engine.state
-      },
-      get durable(): State {
-        return this.shadow.state
-      },
-      up: false,
-      incarnation: 0,
-      journal: [bootstrap],
-      synced: 1,
-      syncing: undefined,
-      held: [],
-      timers: new Map(),
-      machine: { applied: 0, commands: [] },
-      pendingSnapshots: [],
-      unreadable: new Set(),
-      snapshotUnreadable: false,
-    }
-
+    const member = stoppedMember(id, membership, () => this.createEngine(id))
     this.members.set(id, member)
     this.nodes.set(id, this.parts.look(member))
+  }
+
+  private createEngine(id: NodeId): LogEngine<State, Message, Durable> {
+    return this.parts.create(this.environment(id))
   }
 
   member(id: NodeId): EngineMember<State, Message, Durable> {
@@ -287,18 +216,12 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
       // The engine completes a read with the index that must be applied before it is served.
       readable: (readId, index) => {
-        const { floor } = present(this.readFloors.get(readId), `read ${readId} was not requested, or completed twice`)
-        this.readFloors.delete(readId)
-        assert(
-          index >= floor,
-          `linearizable reads: ${id} returned read index ${index}, but ${floor} was already decided`,
-        )
+        this.reads.completed(readId, id, index)
         this.answered.set(readId, index)
         this.listen({ type: 'readable', node: id, id: readId, index })
       },
       unreadable: (readId) => {
-        const wasInFlight = this.readFloors.delete(readId)
-        assert(wasInFlight, `read ${readId} was not requested, or completed twice`)
+        this.reads.failed(readId)
         this.dropped.add(readId)
         this.listen({ type: 'unreadable', node: id, id: readId })
       },
@@ -367,14 +290,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /** Makes the first `through` records durable, and sends the messages that waited for them. */
   private endSync(member: EngineMember<State, Message, Durable>, through: number): void {
-    for (const record of member.journal.slice(member.synced, through)) member.shadow.restore(record)
-    member.synced = through
-    member.syncing = undefined
-
-    const due = member.held.filter(({ after }) => after <= through)
-    member.held = member.held.filter(({ after }) => after > through)
-    for (const { to, message } of due) this.transmit(member.id, to, message)
-
+    const released = makeDurable(member, through)
+    for (const { to, message } of released) this.transmit(member.id, to, message)
     this.beginSync(member)
   }
 
@@ -393,17 +310,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
     member.up = true
     member.incarnation++
-    member.engine = this.parts.create(this.environment(id))
-    member.shadow = this.parts.create(this.environment(id))
-
-    for (const engine of [member.engine, member.shadow]) {
-      for (const [position, record] of member.journal.entries()) {
-        if (member.unreadable.has(position)) engine.lost('records')
-        else engine.restore(record)
-      }
-      if (member.snapshotUnreadable) engine.lost('snapshot')
-    }
-    member.snapshotUnreadable = false
+    recoverFromDisk(member, () => this.createEngine(id))
 
     // The state machine starts from the engine's snapshot, or empty if there is none.
     const { snapshot } = member.engine.status
@@ -419,17 +326,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /** Cuts the member's power. Only the first `keep` unsynced records survive. */
   crash(id: NodeId, keep = 0): void {
-    const member = this.member(id)
-    member.up = false
-
-    member.journal.length = Math.min(member.journal.length, member.synced + keep)
-    member.synced = member.journal.length
-    member.syncing = undefined
-    member.held = []
-    member.pendingSnapshots = []
-    member.timers.clear()
-
-    for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
+    cutPower(this.member(id), keep)
+    this.reads.crashed(id)
   }
 
   // Letting time pass
@@ -439,32 +337,20 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
    * the time `until`.
    */
   step(until: number, firesTimers = true): boolean {
-    // The earliest event that has been found so far. Of several at the same time, packets come first, in the order in
-    // which they were sent. The other events have no `order`, so among them the first that is considered wins.
-    let earliest: (() => void) | undefined
-    let earliestAt = until
-    let earliestOrder = Infinity
-    const consider = (at: number, run: () => void, order = Infinity): void => {
-      const losesTie = at === earliestAt && earliest !== undefined && order >= earliestOrder
-      if (at > earliestAt || losesTie) return
-      earliestAt = at
-      earliestOrder = order
-      earliest = run
-    }
-
-    for (const packet of this.packets) consider(packet.at, () => this.arrive(packet), packet.order)
+    const next = new NextEvent(until)
+    for (const packet of this.packets) next.consider(packet.at, () => this.arrive(packet), packet.order)
     for (const member of this.members.values()) {
       const { syncing } = member
-      if (syncing !== undefined) consider(syncing.endsAt, () => this.endSync(member, syncing.through))
+      if (syncing !== undefined) next.consider(syncing.endsAt, () => this.endSync(member, syncing.through))
       // Taking a snapshot needs no time.
-      if (member.pendingSnapshots.length > 0) consider(this.now, () => this.endSnapshot(member))
+      if (member.pendingSnapshots.length > 0) next.consider(this.now, () => this.endSnapshot(member))
       if (!firesTimers) continue
-      for (const [timer, deadline] of member.timers) consider(deadline, () => this.fire(member.id, timer))
+      for (const [timer, deadline] of member.timers) next.consider(deadline, () => this.fire(member.id, timer))
     }
-    if (earliest === undefined) return false
+    if (next.run === undefined) return false
 
-    this.now = Math.max(this.now, earliestAt)
-    earliest()
+    this.now = Math.max(this.now, next.at)
+    next.run()
     this.check()
     return true
   }
@@ -539,9 +425,9 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     const { up, engine } = this.member(id)
     if (!up) return false
 
-    this.readFloors.set(read, { id, floor: this.decided() })
+    this.reads.began(read, id, this.decided())
     const isAccepted = engine.read(read)
-    if (!isAccepted) this.readFloors.delete(read)
+    if (!isAccepted) this.reads.rejected(read)
     this.check()
     return isAccepted
   }

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { defaultRaftOptions, Raft, raftInvariants } from '../../../protocols/raft/index.ts'
 import { multiPaxosParts } from '../../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
-import { electionTimeout, type EngineNode } from './engine-world.ts'
+import type { EngineNode } from './engine-member.ts'
+import { electionTimeout } from './engine-world.ts'
 import { logEngineClaims } from './log-engine-suite.ts'
 import { randomWorld, type Dangers, type Met } from './random-world.ts'
 

@@ -1,13 +1,6 @@
-import {
-  choose,
-  present,
-  random,
-  seeded,
-  type MembershipChange,
-  type NodeId,
-  type RandomState,
-} from '../../../core/index.ts'
+import { choose, present, random, seeded, type NodeId, type RandomState } from '../../../core/index.ts'
 import { EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
+import { damageDisk, drawChanges } from './random-faults.ts'
 import { Recovery } from './recovery.ts'
 
 // Random tests for a log engine, such as Raft. They run in an `EngineWorld`, a small simulator that checks the engine's
@@ -71,8 +64,6 @@ export function playRandomly<State, Message, Durable, Node>(
 }
 
 const stepsPerRun = 50
-/** The names of the nodes that a membership change may add. */
-const spareNames = ['f', 'g', 'h']
 
 /** One run of `playRandomly`: `step` injects a random event, and `settle` ends the faults and checks the outcome. */
 class RandomRun<State, Message, Durable, Node> {
@@ -156,7 +147,10 @@ class RandomRun<State, Message, Durable, Node> {
     const unsyncedRecordsKept = choose(this.stream, 3)
     this.world.crash(id, unsyncedRecordsKept)
     this.countMet('crash')
-    if (id === this.damaged) this.damage(id)
+    if (id !== this.damaged) return
+
+    const loss = damageDisk(this.world.member(id), this.stream)
+    if (loss !== undefined) this.countMet(loss)
   }
 
   private partition(): void {
@@ -196,17 +190,8 @@ class RandomRun<State, Message, Durable, Node> {
     const leader = world.leader()
     if (leader === undefined) return
 
-    const nodes = [...new Set([...knownNodes, ...spareNames])]
-    const types = ['addVoter', 'addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update'] as const
-    const changes: MembershipChange[] = []
-    const count = 1 + choose(stream, 3)
-    for (let i = 0; i < count; i++) {
-      const id = present(nodes[choose(stream, nodes.length)], 'the drawn index is within the nodes')
-      const type = present(types[choose(stream, types.length)], 'the drawn index is within the types')
-      // `contact` is the member's metadata, which only has to be different each time.
-      changes.push({ type, id, contact: `${this.sequence}` })
-      this.sequence++
-    }
+    const changes = drawChanges(stream, knownNodes, this.sequence)
+    this.sequence += changes.length
 
     const outcome = world.change(leader, ...changes)
     // A refused change has an error code.
@@ -218,29 +203,6 @@ class RandomRun<State, Message, Durable, Node> {
       if (!type.startsWith('add') || knownNodes.includes(id)) continue
       knownNodes.push(id)
       world.add(id)
-    }
-  }
-
-  /** Makes the newest snapshot or some durable records unreadable, possibly including the last record. */
-  private damage(id: NodeId): void {
-    const { stream } = this
-    const member = this.world.member(id)
-
-    // Few members get as far as a snapshot, so one that has a snapshot loses it three times in four.
-    if (choose(stream, 4) < 3 && member.engine.status.snapshot !== undefined) {
-      member.snapshotUnreadable = true
-      this.countMet('snapshot lost')
-    } else if (choose(stream, 2) === 0) {
-      // Lose one to three consecutive records. The journal's first record is spared.
-      const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
-      const last = first + choose(stream, 3)
-      for (let position = last; position >= first; position--) {
-        if (position < member.journal.length) member.unreadable.add(position)
-      }
-      this.countMet('records lost')
-    } else if (choose(stream, 3) === 0) {
-      // A transient fault ends, and the records become readable again.
-      member.unreadable.clear()
     }
   }
 

@@ -1,0 +1,82 @@
+import type { Invariant, NodeId } from '../../core/index.ts'
+import type { DelegatedProofOfStakeState, Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
+import { ancestry, entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
+import { compareLexically, lockOf } from './head-checks.ts'
+
+// An invariant for simulated runs of delegated proof of stake: an honest producer keeps the two promises on which
+// safety rests. It shares no code with the protocol.
+//
+// 1. With each block, its producer confirms the heights from `confirmsFrom` up to the block's own. It never confirms a
+//    height twice.
+// 2. A branch's _lock_ is its term (which election it follows) and its proposed height (the highest that a quorum has
+//    confirmed). A producer that signs a block takes that lock, and never builds on a branch with a lower one.
+//
+// An _entry_ is a block together with what a node has derived from it. The producers in the `schedule` take turns, one
+// time slot each, and a _round_ is one turn of each of them.
+
+/** A block that an honest producer has signed, and the branch that it extends. */
+interface SignedBlock {
+  readonly entry: Entry
+  readonly parent: Entry
+}
+
+export function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
+  return {
+    name: 'a producer confirms a height once, and keeps to its lock',
+    watch: () => {
+      const newBlocksOf = trackNewBlocks()
+      const signedBy = new Map<NodeId, SignedBlock[]>()
+
+      return (node) => {
+        for (const entry of newBlocksOf(node)) {
+          const { producer } = entry.block
+          if (liars.includes(producer)) continue
+
+          if (confirmsOldBlocks(node.state, entry)) return `${producer} confirms blocks that are over eight rounds old`
+
+          const signed = { entry, parent: entryIn(node.state, entry.block.parent) }
+          const earlier = signedBy.get(producer) ?? []
+          for (const other of earlier) {
+            const broken = findBrokenPromise(other, signed)
+            if (broken !== undefined) return `${producer} ${broken}`
+          }
+          earlier.push(signed)
+          signedBy.set(producer, earlier)
+        }
+        return undefined
+      }
+    },
+  }
+}
+
+/**
+ * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that,
+ * because the ancestor may only seem old to a clock that is far ahead. The others would ignore the block until its slot
+ * comes, and all that time its lock could keep the producer from building on their chain.
+ */
+function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
+  const { slot, confirmsFrom, parent } = entry.block
+  const slotsPerRound = entryIn(state, parent).schedule.length
+  const oldestSlot = slot - 8 * slotsPerRound
+  return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
+}
+
+/** Describes how two blocks of one producer contradict each other, or returns undefined if they do not. */
+function findBrokenPromise(one: SignedBlock, other: SignedBlock): string | undefined {
+  const oneSlot = one.entry.block.slot
+  const otherSlot = other.entry.block.slot
+  if (oneSlot === otherSlot) return `has signed slot ${oneSlot} twice`
+
+  // The slots do not show which block was signed first, because a clock can go back. So either order will do.
+  if (maySignInOrder(one, other) || maySignInOrder(other, one)) return undefined
+
+  const slots = `${oneSlot} and ${otherSlot}`
+  return `has confirmed a height twice or left its lock, in slots ${slots}`
+}
+
+/** Whether a producer that has signed `first` may sign `second` afterward. */
+function maySignInOrder(first: SignedBlock, second: SignedBlock): boolean {
+  const confirmsOnlyNewHeights = second.entry.block.confirmsFrom > first.entry.height
+  const keepsToLock = compareLexically(lockOf(second.parent), lockOf(first.entry)) >= 0
+  return confirmsOnlyNewHeights && keepsToLock
+}

@@ -1,0 +1,81 @@
+import { Rejected, type NodeId } from '../../../core/index.ts'
+import type { Answer, RunContext } from '../../../simulator/index.ts'
+import type { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
+import type { QuorumAfterChange } from '../checks/quorum-after-change.ts'
+import { checkReleasedVoters } from '../checks/released-voters.ts'
+import type { StoreMember } from '../tested-engine.ts'
+import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import { pace } from './store-workload.ts'
+
+/** The checks that must hear of each membership change, and of its response. */
+interface ChangeChecks<Message, Durable> {
+  readonly changesCheck: MembershipChangesCheck
+  readonly quorumCheck: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
+}
+
+/** Sends the admin operations of a simulated run, membership changes and leadership transfers, to the members. */
+export class Administrator<Message, Durable> {
+  private readonly stage: RunContext<StoreMember<Message, Durable>>
+  private readonly checks: ChangeChecks<Message, Durable>
+
+  constructor(stage: RunContext<StoreMember<Message, Durable>>, checks: ChangeChecks<Message, Durable>) {
+    this.stage = stage
+    this.checks = checks
+  }
+
+  /** Submits an operation at a member. A node without a process does not respond. */
+  submit(id: NodeId, request: EngineAdminOperation, answer: (how: Answer) => void): void {
+    const { member } = this.stage.world.node(id)
+    if (member === undefined) return
+
+    const { leader, membership } = member.status
+    if (request.type === 'transfer') {
+      // `of` lists the candidates for the successor.
+      const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
+      this.transfer(leader ?? id, to, answer)
+      return
+    }
+
+    const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
+    const changes = changesOf(request, { leader, membership, isDown })
+    if (changes.length === 0) {
+      answer('rejected')
+      return
+    }
+
+    const { changesCheck, quorumCheck } = this.checks
+    changesCheck.asked(changes)
+    const reportToQuorumCheck = quorumCheck?.requested(changes)
+    member.change(changes, (outcome) => {
+      // The outcome is the new membership, or an error. Only a `Rejected` error means that nothing has changed.
+      let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
+      if ('membership' in outcome) {
+        how = 'ok'
+        checkReleasedVoters(this.stage, changes, outcome.index)
+      }
+
+      changesCheck.answered(changes, how)
+      reportToQuorumCheck?.(how)
+      answer(how)
+    })
+  }
+
+  /**
+   * Sends a leadership transfer to the node that the contacted member considers the leader. If `to` is undefined, the
+   * leader chooses its successor.
+   */
+  private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
+    const { world } = this.stage
+    if (!world.isUp(leader)) {
+      answer('rejected')
+      return
+    }
+
+    // The leader may crash before it handles the request. So a timeout answers too, and the first answer counts.
+    world.schedule.after(10 * pace, () => answer('unknown'))
+    world.act(leader, () => {
+      const isAccepted = world.node(leader).member?.transfer(to) === true
+      answer(isAccepted ? 'ok' : 'rejected')
+    })
+  }
+}

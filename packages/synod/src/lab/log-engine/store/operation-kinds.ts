@@ -1,0 +1,94 @@
+// Draws the kind of each admin operation of a simulated Raft or Multi-Paxos run, such as `addVoter` or `transfer`. Some
+// runs have "strikes": faults that wait for a particular moment, such as a membership change. Those need other kinds.
+
+import { choose, present, random, type RandomState } from '../../../core/index.ts'
+import { chance, pick } from '../../../simulator/index.ts'
+import type { EngineAdminOperation } from './admin-operations.ts'
+
+/** The kind of an operation, which is in its field `type`. */
+export type Kind = EngineAdminOperation['type']
+
+/** The kinds for runs without strikes. A kind that is listed more often is drawn more often. */
+export const kinds: readonly Kind[] = [
+  'addVoter',
+  'addVoter',
+  'addVoter',
+  'addLearner',
+  'addLearner',
+  'promote',
+  'promote',
+  'demote',
+  'remove',
+  'remove',
+  'removeLeader',
+  'removeDown',
+  'replace',
+  'replace',
+  'replace',
+  'update',
+  'transfer',
+  'transfer',
+]
+
+/** The typical time for which a change is still in progress, in milliseconds. */
+const changeDuration = 50
+
+/** Draws the kinds for a run without strikes. */
+export class KindsWithoutStrikes {
+  /** The time of the latest `replace` operation. */
+  private replacedAt = -Infinity
+
+  /**
+   * A `replace` goes through a joint membership, in which both the old and the new voters count. Just after one, a
+   * leadership transfer is preferred, so that a new leader has to finish that change.
+   */
+  draw(stream: RandomState, at: number): Kind {
+    const isReplacing = at - this.replacedAt < changeDuration
+    if (isReplacing && random(stream) < 0.7) return 'transfer'
+
+    const kind = present(kinds[choose(stream, kinds.length)], 'the list of operation kinds must not be empty')
+    if (kind === 'replace') this.replacedAt = at
+    return kind
+  }
+}
+
+/** The kinds that suit a cluster with few voters, with so many that it can spare one, or with a learner to promote. */
+const suitableKinds = {
+  fewVoters: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
+  manyVoters: ['remove', 'remove', 'demote', 'demote', 'removeLeader', 'replace', 'replace', 'addVoter'],
+  withLearner: ['promote', 'promote', 'replace'],
+} as const satisfies Record<string, readonly Kind[]>
+
+/**
+ * Draws the kinds for a run with strikes. A strike needs a change that really happens. So this keeps an estimate of the
+ * cluster's size, and draws kinds that are likely to take effect, and to keep the cluster near its size.
+ */
+export class KindsWithStrikes {
+  private voters: number
+  private learners = 0
+
+  constructor(initialVoters: number) {
+    this.voters = initialVoters
+  }
+
+  draw(stream: RandomState): Kind {
+    if (this.learners > 0 && chance(stream, 0.7)) return pick(stream, suitableKinds.withLearner)
+    return pick(stream, this.voters > 3 ? suitableKinds.manyVoters : suitableKinds.fewVoters)
+  }
+
+  /** Updates the estimate as if the operation took effect. `removeLeader` and `removeDown` are not counted. */
+  assumeEffectOf(operation: EngineAdminOperation): void {
+    const { type } = operation
+    if (type === 'addVoter' || type === 'promote') this.voters++
+    if (type === 'demote' || type === 'remove') this.voters--
+    if (type === 'addLearner' || type === 'demote') this.learners++
+    if (type === 'promote') this.learners--
+    if (type !== 'replace') return
+
+    // A `replace` leaves at least one of the old voters, and promotes either all learners or none.
+    const leaving = Math.min(operation.count, this.voters - 1)
+    const promoted = operation.promoted.length === 0 ? 0 : this.learners
+    this.voters += operation.added.length + promoted - leaving
+    this.learners += (operation.demoted ? leaving : 0) - promoted
+  }
+}
