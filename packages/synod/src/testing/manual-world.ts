@@ -69,7 +69,12 @@ interface DueTimer {
   readonly due: Milliseconds
 }
 
-/** Everything that the world keeps for one node, whether the node is up or down. */
+/**
+ * Everything that the world keeps for one node, whether the node is up or down.
+ *
+ * If a handler calls `persist(vote)` and then `send(reply)`, the vote goes into `unsynced` and the reply into `held`. A
+ * sync moves the vote to `durable`, and the reply to the world's `underWay`. A crash before that loses both.
+ */
 interface NodeSlot<P, Message, Durable> {
   /** The running protocol instance, or undefined while the node is down. */
   up: P | undefined
@@ -371,22 +376,26 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
       date: () => (this.options.startDate ?? defaultStartDate) + this.now,
       sign: (statement) => this.signatures.port(self).sign(statement),
       verify: (...signed) => this.signatures.port(self).verify(...signed),
-      // No hashes are computed here. The node's timer fires after a random time that a real search could have taken,
-      // and the node then asks `minedNonce` for the result.
-      mine: (timer, _header, target) => {
-        const hashRate = this.options.hashRate?.(self) ?? defaultHashRate
-        // This form of the comparison also rejects NaN.
-        if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${self}" must be 0 or more, not ${hashRate}`)
-        if (hashRate === 0) {
-          basics.clearTimer(timer)
-          return
-        }
-
-        const hashes = hashesUntilFound(target, (alternatives) => choose(this.timingRandom, alternatives))
-        const duration = (hashes / hashRate) * 1000
-        basics.setTimer(timer, duration, duration)
-      },
+      mine: (timer, _header, target) => this.startMining(basics, timer, target),
       minedNonce: findNonce,
     })
+  }
+
+  /**
+   * Simulates the search for a block, without computing hashes. The node's timer fires after a random time that a real
+   * search could have taken, and the node then asks `minedNonce` for the result.
+   */
+  private startMining(env: Environment<Message, Durable>, timer: TimerName, target: bigint): void {
+    const hashRate = this.options.hashRate?.(env.self) ?? defaultHashRate
+    // This form of the comparison also rejects NaN.
+    if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${env.self}" must be 0 or more, not ${hashRate}`)
+    if (hashRate === 0) {
+      env.clearTimer(timer)
+      return
+    }
+
+    const hashes = hashesUntilFound(target, (alternatives) => choose(this.timingRandom, alternatives))
+    const duration = (hashes / hashRate) * 1000
+    env.setTimer(timer, duration, duration)
   }
 }

@@ -7,6 +7,11 @@ import type { WaitingStates } from './waiting-states.ts'
 // no event stays due forever without happening. A _component_ is a group of states that can all reach each other, and
 // in none of which the property holds. A fair run can stay in a component, unless some event is due in all of its
 // states and none of the transitions among them takes it. States, edges and events are all represented by numbers.
+//
+// For example, a timer switches between the states 1 and 2, which form a component. A delivery would leave it.
+//
+// - If the delivery is due in both states, a run that stays _neglects_ it. That run is unfair, and proves nothing.
+// - If the delivery is due only in state 1, the loop 1, 2, 1, … is fair, and is a counterexample.
 
 /** The state that the search found first. After a breadth-first search, it has the shortest path. */
 export function earliest(states: readonly number[]): number {

@@ -21,6 +21,9 @@ import { searchWithSleepSets } from './sleep-sets.ts'
 // `verdict` searches that system, and returns `proven`, `unproven`, or the events of a counterexample. The events after
 // `loop:` repeat forever, and if there are none, the run stays in its last state. In the script `once`, a sends one
 // ping, and b is done when it arrives.
+//
+// `bounds` keeps a search finite. `losses` and `crashes` allow that many of each, by default none. `timeouts` and
+// `fires` limit how often and when a timer may fire, and `within` limits the states that a node may enter.
 
 const retry = (env: Env): void => {
   env.send('b', 'ping')

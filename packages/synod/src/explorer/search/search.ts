@@ -6,7 +6,8 @@ import { Frontier } from './frontier.ts'
 import { checkLiveness, unchecked } from './liveness.ts'
 import { pathTo } from './path.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
-import { runToEnd, statesPerProgress, type Searching, type SearchOptions, type SearchReport } from './search-run.ts'
+import { runToEnd, statesPerProgress } from './search-run.ts'
+import type { Progress, Searching, SearchOptions, SearchReport } from './search-run.ts'
 
 // The model checker's exhaustive search. It takes each state that it has found, checks its properties, and _expands_
 // it, which means that it generates the state's successors.
@@ -33,38 +34,19 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   // `known` numbers all states that were found, and `pending` holds those that are still to be checked and expanded.
   const { known, pending } = frontier
 
-  // Phase 1: take each pending state, check its properties, and expand it. This can end early in two ways:
-  // - `foundStopState`: the `stop` option ends the search at a state, usually because of a violation.
-  // - `mayExpand` becomes false: memory has run out, there are more than `maxStates` states, or the caller says stop.
-  let foundStopState = false
-  let mayExpand = frontier.begin()
-  for (let expanded = 1; pending.size > 0 && mayExpand; expanded++) {
-    const index = frontier.take()
-    foundStopState = decided.examine(frontier.state, index, stop)
-    if (foundStopState) break
-
-    const hadMemory = frontier.expand(index, maxStates)
-    mayExpand = hadMemory && known.size <= maxStates
-
-    if (mayExpand && expanded % statesPerProgress === 0) {
-      // Some found states may still wait in a batch. Add them to `known` first, so that the report counts them.
-      mayExpand = frontier.flushBatch()
-      if (!mayExpand) break
-
-      const continues = yield { states: known.size, depth: frontier.depth }
-      mayExpand = continues !== false
-    }
-  }
-
+  // Phase 1: check and expand the states.
+  const ending = yield* expandAll(frontier, decided, stop, maxStates)
   const lastBatchFit = frontier.flushBatch()
-  if (!lastBatchFit) mayExpand = false
+  const isCutShort = ending === 'cut short' || !lastBatchFit
+  let foundStopState = ending === 'stop state'
+
   // If memory ran out, the state that was being expanded has left the queue without being finished, so it counts too.
   const unexpanded = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
 
   // Phase 2: if the expansion was cut short, the pending states are still checked. The report counts them, so it must
   // not miss a violation in one of them.
-  for (let checked = 1; pending.size > 0 && !foundStopState && !mayExpand; checked++) {
+  for (let checked = 1; pending.size > 0 && isCutShort && !foundStopState; checked++) {
     const index = frontier.take()
     foundStopState = decided.examine(frontier.state, index, stop)
     if (checked % statesPerProgress === 0) yield { states: known.size, depth }
@@ -73,7 +55,7 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const findings = decided.decisions.map(({ property, stateIndex }) =>
     describeFinding(space, property, pathTo(space, stateIndex, frontier.parents, known)),
   )
-  const complete = mayExpand && !foundStopState
+  const complete = !isCutShort && !foundStopState
 
   // Phase 3: the `eventually` properties need the graph of all states. Unless they are checked, they count as unproven.
   let liveness = unchecked(space)
@@ -96,4 +78,43 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
     unproven: liveness.unproven,
     bytes: known.bytes,
   }
+}
+
+/**
+ * Why `expandAll` has returned:
+ *
+ * - `done`: no state is pending.
+ * - `stop state`: the option `stop` ends the search at a state, usually because of a violation.
+ * - `cut short`: memory has run out, there are more than `maxStates` states, or the caller has stopped the search.
+ */
+type Ending = 'done' | 'stop state' | 'cut short'
+
+/** Takes each pending state, checks its properties, and expands it. Yields its progress from time to time. */
+function* expandAll(
+  frontier: Frontier,
+  decided: Decided,
+  stop: NonNullable<SearchOptions['stop']>,
+  maxStates: number,
+): Generator<Progress, Ending, boolean | undefined> {
+  const { known, pending } = frontier
+  const startsFit = frontier.begin()
+  if (!startsFit) return 'cut short'
+
+  for (let expanded = 1; pending.size > 0; expanded++) {
+    const index = frontier.take()
+    const isStopState = decided.examine(frontier.state, index, stop)
+    if (isStopState) return 'stop state'
+
+    const successorsFit = frontier.expand(index, maxStates)
+    const mayExpandMore = successorsFit && known.size <= maxStates
+    if (!mayExpandMore) return 'cut short'
+    if (expanded % statesPerProgress !== 0) continue
+
+    // Some found states may still wait in a batch. Add them to `known` first, so that the progress counts them.
+    const batchFit = frontier.flushBatch()
+    if (!batchFit) return 'cut short'
+    const continues = yield { states: known.size, depth: frontier.depth }
+    if (continues === false) return 'cut short'
+  }
+  return 'done'
 }

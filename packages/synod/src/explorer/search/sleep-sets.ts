@@ -6,17 +6,14 @@ import { withinMemory } from '../memory.ts'
 import type { Independence, Space } from '../space.ts'
 import { unchecked } from './liveness.ts'
 import { pathTo } from './path.ts'
-import { Pending } from './pending.ts'
 import { commonRules, searchAdvice } from './search-rules.ts'
 import { Decided, describeFinding } from './decided.ts'
 import { runToEnd, statesPerProgress } from './search-run.ts'
 import type { Searching, SearchOptions, SearchReport } from './search-run.ts'
+import { firstVisit, VisitStack } from './visit-stack.ts'
 
 /** A sorted list of event IDs. */
 type Events = readonly number[]
-
-/** Takes the place of the set of woken events in a state's first visit, which tries all events that do not sleep. */
-const firstVisit = -1
 
 /** Stands for the previous event while a state's first one is being followed. Real event IDs are not negative. */
 const noEvent = -1
@@ -48,9 +45,13 @@ export function searchingWithSleepSets(space: Space, options: SleepOptions = {})
  * An event _sleeps_ in a state if the search need not try it there. Suppose that events a and b commute, and a was
  * tried first. Then a sleeps in the state after b, because "b, then a" leads to the same state as "a, then b".
  *
- * Which events sleep depends on the path to the state. If another path reaches the same state, and an event that slept
- * there does not sleep on that path, the event is _woken_. The state is then visited again, to try just the woken
- * events.
+ * Which events sleep depends on the path to the state, and an event may be skipped only if it sleeps on every path. So
+ * a later path can _wake_ events, and the state is then visited again. For a state with the events a, b and c:
+ *
+ *     path    sleeping on this path    the visit tries    asleep afterward
+ *     1st     a, b                     c                  a, b
+ *     2nd     b                        a (woken)          b
+ *     3rd     b, c                     (no visit)         b
  */
 class SleepSearch {
   private readonly space: Space
@@ -59,18 +60,11 @@ class SleepSearch {
   private readonly known: Fingerprints
   /** For each state, the index of the state from which it was first reached. */
   private readonly parents = new Numbers()
-  /** The stack of states that wait for a visit. */
-  private readonly pending = new Pending()
+  private readonly visits = new VisitStack()
   /** Stores each distinct set of events once. `idOf` gives a set's ID, and `sets.value` gives the set back. */
   private readonly sets = new Interner<Events>()
   /** For each state, the ID of the set of events that have slept there on every path so far. */
   private readonly sleepSetIds = new Numbers()
-  /**
-   * `pending` can hold only a state and its index. These two stacks hold the rest of each visit, and grow and shrink
-   * with it (`queueVisit`): the ID of the sleeping events, and the ID of the woken events or else `firstVisit`.
-   */
-  private readonly pendingSleepingIds: number[] = []
-  private readonly pendingWokenIds: number[] = []
   /** For the report: how often a state was reached, whether it was new or not. */
   private generated = 0
   /** For the report: the number of states without a successor. */
@@ -91,7 +85,7 @@ class SleepSearch {
    *   checked, but no longer expanded (`cutoff`).
    */
   *run(stop: 'violation' | 'never', maxStates: number): Searching {
-    const { space, known, pending, parents } = this
+    const { space, known, visits, parents } = this
     // Collects the properties that some state has decided: an invariant by violating it, or a goal by reaching it.
     const decided = new Decided(space)
     const emptySetId = this.idOf([])
@@ -101,14 +95,11 @@ class SleepSearch {
     let cutoff: Cutoff | undefined = startsFit ? undefined : 'memory'
     let foundStopState = false
     let unexpanded = 0
-    let state = new Int32Array(space.width)
 
-    for (let taken = 1; pending.size > 0 && !foundStopState; taken++) {
-      // `state` is a buffer, into which `pop` copies the state. States get wider as the search discovers more messages.
-      if (state.length < space.width) state = new Int32Array(space.width)
-      const index = pending.pop(state)
-      const wokenId = this.pendingWokenIds.pop() ?? firstVisit
-      const sleeping = this.sets.value(this.pendingSleepingIds.pop() ?? emptySetId)
+    for (let taken = 1; visits.size > 0 && !foundStopState; taken++) {
+      visits.pop(space.width)
+      const { state, index, sleepingId, wokenId } = visits
+      const sleeping = this.sets.value(sleepingId)
       const isFirstVisit = wokenId === firstVisit
 
       foundStopState = isFirstVisit && decided.examine(state, index, stop)
@@ -140,7 +131,7 @@ class SleepSearch {
       outOfMemory: cutoff === 'memory',
       complete: cutoff === undefined && !foundStopState,
       // If memory ran out, one more state is unfinished: the one that was being expanded, which has left the stack.
-      pending: unexpanded + pending.size + (cutoff === 'memory' ? 1 : 0),
+      pending: unexpanded + visits.size + (cutoff === 'memory' ? 1 : 0),
       findings,
       unproven: unchecked(space).unproven,
       bytes: known.bytes,
@@ -187,7 +178,7 @@ class SleepSearch {
 
     this.parents.push(parent)
     this.sleepSetIds.push(sleepingId)
-    this.queueVisit(state, added, sleepingId, firstVisit)
+    this.visits.push(state, added, sleepingId, firstVisit)
   }
 
   /** Queues a known state for another visit if an event that has slept there so far does not sleep on this path. */
@@ -199,13 +190,7 @@ class SleepSearch {
 
     const stillAsleepId = this.idOf(sleptBefore.filter((event) => sleepsNow.includes(event)))
     this.sleepSetIds.set(index, stillAsleepId)
-    this.queueVisit(state, index, stillAsleepId, this.idOf(woken))
-  }
-
-  private queueVisit(state: Int32Array, index: number, sleepingId: number, wokenId: number): void {
-    this.pending.push(state, index)
-    this.pendingSleepingIds.push(sleepingId)
-    this.pendingWokenIds.push(wokenId)
+    this.visits.push(state, index, stillAsleepId, this.idOf(woken))
   }
 
   /** Returns the ID of a set of events, which is assigned on first use. */

@@ -1,13 +1,23 @@
 import type { Socket } from 'node:net'
-import { tlsFailure, type Logger } from '../../core/index.ts'
+import type { Logger } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { Counts } from '../counters.ts'
-import { Connection, receiveStreamWindow, type ConnectionLimits } from '../http2/connection.ts'
+import { Connection, type ConnectionLimits } from '../http2/connection.ts'
+import { receiveStreamWindow } from '../http2/receive-windows.ts'
 import { ErrorCode, maxStreamId, preface, Setting } from '../http2/frames.ts'
 import type { HeaderList } from '../http2/hpack-decoder.ts'
 import { describeNonHttp2Answer } from '../http2/non-http2-peer.ts'
+import { CallQueue, type Call } from './call-queue.ts'
+import { CloseReason } from './close-reason.ts'
 import { connectSocket, type ChannelTls } from './connect-socket.ts'
-import { GrpcError, OutgoingCall, type CallOptions, type UnaryOptions } from './outgoing.ts'
+import {
+  certainlyNotSent,
+  GrpcError,
+  OutgoingCall,
+  possiblySent,
+  type CallOptions,
+  type UnaryOptions,
+} from './outgoing.ts'
 import {
   OutgoingStream,
   type ClientStream,
@@ -40,33 +50,15 @@ const limits: ConnectionLimits = {
   headerTimeoutMs: 10_000,
 }
 
-/** Values for the `mayHaveBeenSent` of a failure. The caller can safely retry any call that was `certainlyNotSent`. */
-const certainlyNotSent = false
-const possiblySent = true
-
 /** The flags of a request's HEADERS frame. It has no END_STREAM, because messages follow. */
 const noFlags = 0
 
 /** The value of `grpc-status` for a call that has succeeded. */
 const okStatus = '0'
 
-const genericCloseReason = 'the connection is closed'
 const abortedReason = 'the call was aborted'
 const defaultMessageBytesMax = 256 * 1024 * 1024
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
-
-/** A unary call or a streaming one. `isStreaming` tells them apart. */
-type Call = OutgoingCall | OutgoingStream
-
-/** A call that is queued because the server has not sent its settings or accepts no more calls yet. */
-interface QueuedCall {
-  readonly call: Call
-  readonly options: CallOptions
-  /** When the call was queued, as a `performance.now()` time. */
-  readonly since: number
-  /** Opens the call with its remaining timeout. */
-  open(options: CallOptions): void
-}
 
 /**
  * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`.
@@ -89,42 +81,26 @@ interface QueuedCall {
 class ClientConnection extends Connection<Call, undefined> implements GrpcChannel, OutgoingStreamOwner {
   /** The server's `host:port`. */
   private readonly authority: string
-  private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
   private readonly requestHeaders: RequestHeaders
-  private readonly queue = new Map<Call, QueuedCall>()
+  private readonly queue = new CallQueue(() => !this.closed && this.canOpenCall)
   /** Streaming calls whose handlers will be told at the next flush that they may send again. */
   private writableStreams: OutgoingStream[] = []
   private nextStreamId = 1
   private concurrentStreamsMax = Number.POSITIVE_INFINITY
-  private isTcpConnected = false
-  private isTlsEstablished = false
   /** Whether the connection accepts no new calls, and closes once its open calls have finished. */
   private isGoingAway = false
   /** The error message for calls that fail because the connection is closing or closed. */
-  private closeReason = genericCloseReason
+  private readonly closeReason: CloseReason
 
   constructor(socket: Socket, authority: string, options: ChannelOptions) {
     // The base class updates traffic counters, which nobody reads on a client.
     super(socket, limits, new Counts([]), new WriteScheduler(), options.log ?? silent)
     this.authority = authority
     this.messageBytesMax = options.messageBytesMax ?? defaultMessageBytesMax
-    this.scheme = options.tls === undefined ? 'http' : 'https'
-    this.requestHeaders = new RequestHeaders(this.encoder, this.scheme, authority)
-
-    socket.on('connect', () => {
-      this.isTcpConnected = true
-    })
-    socket.on('secureConnect', () => {
-      this.isTlsEstablished = true
-    })
-    socket.on('error', (error) => {
-      const wasReset = 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-      // A reset before the HTTP/2 handshake often means that the TLS settings do not match, and "ECONNRESET" would not
-      // tell the user so. In that case keep the generic reason, which `onLost` replaces with a hint about TLS.
-      const socketReason = wasReset && !this.hasPeerSettings ? genericCloseReason : error.message
-      this.closeReason = tlsFailure(error) ?? socketReason
-    })
+    const scheme = options.tls === undefined ? 'http' : 'https'
+    this.requestHeaders = new RequestHeaders(this.encoder, scheme, authority)
+    this.closeReason = new CloseReason(socket, scheme, () => this.hasPeerSettings)
 
     if (options.unref === true) socket.unref()
     socket.write(preface)
@@ -146,7 +122,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
 
       const { timeout, signal } = options
       if (this.closed) {
-        call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
+        call.fail(Code.unavailable, this.closeReason.text, certainlyNotSent)
         return
       }
       if (signal?.aborted === true) {
@@ -164,8 +140,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
 
       // The caller may reuse its buffer while the call is queued.
       const copy = new Uint8Array(message)
-      const open = (remaining: CallOptions): void => this.openUnary(call, path, copy, remaining)
-      this.queue.set(call, { call, options, since: performance.now(), open })
+      this.queue.add(call, options, (remaining) => this.openUnary(call, path, copy, remaining))
     })
   }
 
@@ -173,9 +148,9 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     return new Promise((resolve, reject) => {
       // A placeholder call waits in the queue. When its turn comes, it resolves the promise instead of being sent.
       const call = new OutgoingCall(() => resolve(), reject)
-      if (this.closed) call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
+      if (this.closed) call.fail(Code.unavailable, this.closeReason.text, certainlyNotSent)
       else if (this.canOpenCall) resolve()
-      else this.queue.set(call, { call, options: {}, since: performance.now(), open: () => resolve() })
+      else this.queue.add(call, {}, () => resolve())
     })
   }
 
@@ -184,21 +159,17 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     const stream = new OutgoingStream(this, handler, this.messageBytesMax)
 
     if (this.closed) {
-      const { closeReason } = this
+      const reason = this.closeReason.text
       // The handler must not be called before this method has returned.
-      setImmediate(() => stream.fail(Code.unavailable, closeReason, certainlyNotSent))
+      setImmediate(() => stream.fail(Code.unavailable, reason, certainlyNotSent))
       return stream
     }
 
     const { timeout } = options
     if (timeout !== undefined) stream.timer = startTimeout(() => this.expire(stream), timeout)
 
-    if (this.canOpenCall) {
-      this.openStreaming(stream, path, options)
-    } else {
-      const open = (remaining: CallOptions): void => this.openStreaming(stream, path, remaining)
-      this.queue.set(stream, { call: stream, options, since: performance.now(), open })
-    }
+    if (this.canOpenCall) this.openStreaming(stream, path, options)
+    else this.queue.add(stream, options, (remaining) => this.openStreaming(stream, path, remaining))
     return stream
   }
 
@@ -248,7 +219,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     this.nextStreamId += 2
     if (this.nextStreamId > maxStreamId) {
       this.isGoingAway = true
-      this.closeReason = 'this connection has run out of stream IDs: connect again'
+      this.closeReason.text = 'this connection has run out of stream IDs: connect again'
       this.failQueuedCalls(Code.unavailable)
     }
     return id
@@ -272,7 +243,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   private abandonCall(call: Call): void {
     // A call has the ID 0 while it is queued, so the server does not know it.
     if (call.id === 0) {
-      this.queue.delete(call)
+      this.queue.remove(call)
       return
     }
 
@@ -291,7 +262,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   private releaseCall(call: Call): void {
     this.streams.delete(call.id)
     this.sender.abandon(call)
-    this.openQueuedCalls()
+    this.queue.openAsManyAsPossible()
     if (this.isGoingAway && this.streams.size === 0) this.hangUpIfOpen()
   }
 
@@ -311,25 +282,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     this.log.error('the handler of a stream failed', { peer: this.authority, error })
   }
 
-  /** Opens as many queued calls as possible. The time spent in the queue is deducted from each call's timeout. */
-  private openQueuedCalls(): void {
-    if (this.queue.size === 0) return
-
-    for (const queued of this.queue.values()) {
-      if (this.closed || !this.canOpenCall) return
-      this.queue.delete(queued.call)
-
-      const { options, since } = queued
-      if (options.timeout === undefined) {
-        queued.open(options)
-        continue
-      }
-
-      const timeout = options.timeout - (performance.now() - since)
-      if (timeout > 0) queued.open({ ...options, timeout })
-      else queued.call.fail(Code.deadlineExceeded, 'context deadline exceeded', certainlyNotSent)
-    }
-  }
+  // The server's responses
 
   protected override onHeaders(streamId: number, list: HeaderList<undefined>, endStream: boolean): void {
     const call = this.streams.get(streamId)
@@ -421,12 +374,12 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
    */
   protected override onGoaway(lastStreamId: number, code: number, reason: string): void {
     this.isGoingAway = true
-    this.closeReason = `the server is going away: ${reason === '' ? `HTTP/2 error ${code}` : reason}`
+    this.closeReason.text = `the server is going away: ${reason === '' ? `HTTP/2 error ${code}` : reason}`
 
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue
       this.releaseCall(call)
-      call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
+      call.fail(Code.unavailable, this.closeReason.text, certainlyNotSent)
     }
 
     this.failQueuedCalls(Code.unavailable)
@@ -449,7 +402,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   }
 
   protected override onSettingsApplied(): void {
-    this.openQueuedCalls()
+    this.queue.openAsManyAsPossible()
   }
 
   /** If the server's first bytes are not an HTTP/2 frame, they show which protocol it speaks instead. */
@@ -457,7 +410,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     const isFirstResponse = !this.hasPeerSettings && !this.ended
     const wrongProtocol = isFirstResponse ? describeNonHttp2Answer(chunk) : undefined
     if (wrongProtocol !== undefined) {
-      this.closeReason = wrongProtocol
+      this.closeReason.text = wrongProtocol
       this.socket.destroy()
       return
     }
@@ -473,7 +426,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   protected override onSendProgress(): void {
     for (let stream = this.writableStreams.pop(); stream !== undefined; stream = this.writableStreams.pop())
       stream.notifyWritable()
-    this.openQueuedCalls()
+    this.queue.openAsManyAsPossible()
   }
 
   protected override flush(): void {
@@ -496,43 +449,32 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
 
   /** The connection is gone, so all calls fail. */
   protected override onLost(): void {
-    if (this.isTcpConnected && !this.hasPeerSettings && this.closeReason === genericCloseReason) {
-      this.closeReason = `the server closed the connection without responding: ${this.guessTlsMismatch()}`
-    }
-
+    this.closeReason.connectionLost()
     this.failOpenCalls(Code.unavailable)
     this.failQueuedCalls(Code.unavailable)
-  }
-
-  /** The likely reason why a server accepted the connection, but closed it without sending its settings. */
-  private guessTlsMismatch(): string {
-    if (this.scheme === 'http') return 'it may require TLS (use https://, and pass its CA with --cacert)'
-    return this.isTlsEstablished ? 'it may require a different client certificate' : 'it may not use TLS (use http://)'
   }
 
   private failOpenCalls(code: number): void {
     for (const call of this.streams.values()) {
       this.streams.delete(call.id)
       this.sender.abandon(call)
-      call.fail(code, this.closeReason, call.mayHaveBeenSent)
+      call.fail(code, this.closeReason.text, call.mayHaveBeenSent)
     }
   }
 
   private failQueuedCalls(code: number): void {
-    const calls = [...this.queue.keys()]
-    this.queue.clear()
-    for (const call of calls) call.fail(code, this.closeReason, certainlyNotSent)
+    for (const call of this.queue.takeAll()) call.fail(code, this.closeReason.text, certainlyNotSent)
   }
 
   close(): void {
     if (this.ended) return
 
-    this.closeReason = 'the channel was closed'
+    this.closeReason.text = 'the channel was closed'
     this.failOpenCalls(Code.cancelled)
     this.failQueuedCalls(Code.cancelled)
 
     // If the server has not sent its settings, the connection is closed without a GOAWAY.
-    if (this.hasPeerSettings) this.end(ErrorCode.noError, this.closeReason)
+    if (this.hasPeerSettings) this.end(ErrorCode.noError, this.closeReason.text)
     else this.socket.destroy()
   }
 }

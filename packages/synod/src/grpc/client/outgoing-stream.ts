@@ -65,8 +65,8 @@ const noTrailers: ReadonlyMap<string, string> = new Map()
  * until then. After that, each direction closes separately:
  *
  * - Sending: the caller calls `end`, which sets `isSendingClosed`. When the last frame is written, `isSent` is set.
- * - Receiving: the connection calls `conclude` with the server's status, or `fail`. The whole call is then over, and
- *   the handler's `ended` is called, which sets `hasCallEnded`.
+ * - Receiving: the connection calls `conclude` with the server's status, which waits until all earlier messages are
+ *   delivered, or `fail`, which does not. Both lead to `notifyEnded`, which ends the whole call and tells the handler.
  *
  * The base classes provide the queue (`enqueue` adds to it, and `queued` is undefined while it is empty), and split the
  * received bytes into messages. They call the methods that are marked `override`.
@@ -78,7 +78,10 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   private awaitsWritable = false
   /** Whether the caller has called `end`. */
   private isSendingClosed = false
-  /** Whether the handler's `ended` has been called. */
+  /**
+   * Whether the handler's `ended` has been called. The inherited `isOver` cannot tell that, because the connection sets
+   * it just before it calls `fail`.
+   */
   private hasCallEnded = false
   /** The error for the handler's `ended`, or undefined for the status OK. It is reported after all earlier messages. */
   private outcome: GrpcError | undefined = undefined

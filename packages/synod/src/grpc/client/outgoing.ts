@@ -41,6 +41,10 @@ export interface UnaryOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** Values for the `mayHaveBeenSent` of a failure. The caller can safely retry any call that was `certainlyNotSent`. */
+export const certainlyNotSent = false
+export const possiblySent = true
+
 /** The value of `mayHaveBeenSent` for a call that the server has answered, and so has certainly received. */
 const wasSent = true
 

@@ -1,8 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Logger } from '../../core/index.ts'
-import { limitIdleTime } from '../../platform/index.ts'
 import {
-  connectionStreamId,
   goawayHeadLength,
   pingLength,
   rstStreamLength,
@@ -14,7 +12,6 @@ import {
   writeRstStream,
   writeSettings,
   writeSettingsAck,
-  writeWindowUpdate,
   type Settings,
 } from './control-frames.ts'
 import { FrameKind, FrameRateLimit, type FrameRates } from './frame-rate-limit.ts'
@@ -26,7 +23,6 @@ import type { Stream } from './stream.ts'
 import {
   checkDependency,
   ConnectionError,
-  defaultWindow,
   ErrorCode,
   expectLength,
   Flag,
@@ -42,27 +38,19 @@ import { HeaderDecoder, type HeaderList } from './hpack-decoder.ts'
 import { HeaderEncoder } from './hpack-encoder.ts'
 import { RecentlyClosedStreams } from './recently-closed-streams.ts'
 import { Output } from './output.ts'
+import { ReceiveWindows } from './receive-windows.ts'
 import { applySetting } from './settings.ts'
+import { SocketCongestion, type CongestionLimits } from './socket-congestion.ts'
 import type { WriteScheduler } from './write-scheduler.ts'
 
 /** The limits that a connection applies to its peer. */
-export interface ConnectionLimits extends FrameRates {
+export interface ConnectionLimits extends FrameRates, CongestionLimits {
   /** The maximum size of one header list in bytes: names and values, plus 32 bytes for each field. */
   readonly headerListBytesMax: number
-  /** Above this many buffered bytes, no more messages are written to the socket until it drains. */
-  readonly backlogBytesMax: number
-  /** Above this many buffered bytes, nothing more is read from the peer until the peer reads. */
-  readonly unsentBytesMax: number
-  /** How long a peer may accept no bytes while its socket is full, before the connection is closed. */
-  readonly stallTimeoutMs: number
   /** How long one frame or header block may take to arrive, from its first byte to its last. */
   readonly headerTimeoutMs: number
 }
 
-/** The size of the connection's receive window in bytes. */
-const connectionWindowSize = 4 * 1024 * 1024
-/** The full size of a stream's receive window. `replenishWindow` raises a smaller window to this size. */
-export const receiveStreamWindow: number = 1024 * 1024
 /** A WINDOW_UPDATE for fewer bytes than this is of little use, so it counts toward the peer's rate limit. */
 const smallIncrement = 1024
 /** How long the peer has to read a GOAWAY and close the connection. */
@@ -83,8 +71,8 @@ const goawayReasonLengthMax = 200
  * Output: frames collect in `output` until `flush`, so that the responses to one read leave in one write.
  *
  * Flow control: each side grants the other a "window", the number of DATA bytes that it will still accept, and
- * replenishes it with WINDOW_UPDATE frames. There is one window for the connection and one for each stream. This class
- * keeps the windows that it grants, and `sender` obeys those that the peer grants.
+ * replenishes it with WINDOW_UPDATE frames. There is one window for the connection and one for each stream.
+ * `receiveWindows` keeps the windows that this side grants, and `sender` obeys those that the peer grants.
  *
  * `S` is the subclass's type of stream. `Meaning` is the type into which the subclass parses a header list. The parsed
  * value is cached on the list, because peers often repeat their headers.
@@ -110,10 +98,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** Whether `receive` is running. It flushes when it returns. */
   private isReceiving = false
   private isFlushScheduled = false
-  /** Whether the socket is full, in which case the stall timeout is running. */
-  private isSocketFull = false
-  /** Whether reading has stopped because the peer leaves too much output unread. */
-  private isReadingPaused = false
+  private readonly congestion: SocketCongestion
   /** Whether the peer's SETTINGS frame has arrived. */
   protected hasPeerSettings = false
 
@@ -122,8 +107,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** Measures for how long the peer has left one frame or header block incomplete. */
   private readonly frameProgress: FrameProgress
 
-  /** How many more DATA bytes the connection's window allows the peer to send. */
-  private receiveCredit = connectionWindowSize
+  private readonly receiveWindows: ReceiveWindows
   /** When bytes last arrived. */
   lastReceivedAt: number = performance.now()
 
@@ -142,6 +126,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
     this.output = new Output(socket, counts)
     this.sender = new Sender(this.output, limits.backlogBytesMax, counts)
+    this.receiveWindows = new ReceiveWindows(this.output)
+    this.congestion = new SocketCongestion(socket, limits, () => this.countLimitHit('unsent_answers'))
     this.decoder = new HeaderDecoder(limits.headerListBytesMax)
     // This limit is on the encoded block, and exceeding it ends the connection. It is more generous than the limit on
     // the decoded list, for which only the one request is refused.
@@ -193,10 +179,10 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
   // Output
 
-  /** Sends this side's SETTINGS. No setting enlarges the connection's window, so a WINDOW_UPDATE follows for that. */
+  /** Sends this side's SETTINGS, followed by a WINDOW_UPDATE for the connection. */
   protected sendSettings(settings: Settings): void {
     writeSettings(this.output, settings)
-    writeWindowUpdate(this.output, connectionStreamId, connectionWindowSize - defaultWindow)
+    this.receiveWindows.openConnectionWindow()
   }
 
   /** The public view of `ended`. The frame reader checks it after each frame, and stops once it is true. */
@@ -231,36 +217,12 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     } while (this.sender.canSendMore && !this.sender.isTickQuotaUsed)
     if (this.sender.isTickQuotaUsed) this.scheduleFlush()
 
-    this.applySocketBackPressure()
-  }
-
-  /** Reacts to the number of bytes that the socket has not been able to send yet. */
-  private applySocketBackPressure(): void {
-    const { backlog } = this.output
-
-    // While the socket is full, the stall timeout runs.
-    const isFull = backlog >= this.limits.backlogBytesMax
-    if (isFull !== this.isSocketFull) {
-      this.isSocketFull = isFull
-      // A limit of 0 turns the timeout off.
-      limitIdleTime(this.socket, isFull ? this.limits.stallTimeoutMs : 0)
-    }
-
-    // If the peer is even further behind, stop reading from it, because more requests would cause more output.
-    const mustPause = backlog >= this.limits.unsentBytesMax
-    if (mustPause === this.isReadingPaused) return
-    this.isReadingPaused = mustPause
-    if (mustPause) {
-      this.countLimitHit('unsent_answers')
-      this.socket.pause()
-    } else {
-      this.socket.resume()
-    }
+    this.congestion.update(this.output.backlog)
   }
 
   /** Resumes a socket that the subclass has paused, unless the connection is congested with unread output. */
   protected resumeUnlessCongested(): void {
-    if (!this.isReadingPaused) this.socket.resume()
+    if (!this.congestion.isReadingPaused) this.socket.resume()
   }
 
   /** Called when the socket is full and no byte has been sent or received for the stall timeout. */
@@ -347,9 +309,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (streamId === 0) throw protocolError('DATA on stream 0')
 
     const length = to - from
-    this.receiveCredit -= length
-    if (this.receiveCredit < 0)
-      throw new ConnectionError(ErrorCode.flowControlError, 'more DATA than the connection allows')
+    this.receiveWindows.useConnectionWindow(length)
 
     // In a padded frame, the first byte is the length of the padding at the end.
     let start = from
@@ -360,12 +320,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       if (length === 0 || end < start) throw protocolError('a DATA frame consists of more padding than it has bytes')
     }
 
-    // Replenish the connection's window without waiting for the bytes to be consumed. All streams share this window, so
-    // one slow request could otherwise block the others. Memory is limited for each request instead.
-    if (this.receiveCredit < connectionWindowSize / 2) {
-      writeWindowUpdate(this.output, connectionStreamId, connectionWindowSize - this.receiveCredit)
-      this.receiveCredit = connectionWindowSize
-    }
+    this.receiveWindows.replenishConnection()
 
     const endStream = (flags & Flag.endStream) !== 0
     if (end === start && !endStream) this.countFrame(FrameKind.empty)
@@ -383,21 +338,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (stream.arrived >= stream.receiveWindow / 2) this.replenishWindow(stream)
   }
 
-  /**
-   * Sends a WINDOW_UPDATE for a stream, once the application has consumed half of the stream's window.
-   *
-   * Only consumed bytes are given back to the peer. If 700 KiB have `arrived`, and 100 KiB of them are still `held` for
-   * the application, the update is for 600 KiB. A slow application thus slows a fast peer down.
-   */
+  /** Lets the peer send more on a stream, if the application has consumed half of the stream's window. */
   replenishWindow(stream: S): void {
-    const consumed = stream.arrived - stream.held
-    if (consumed < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
-
-    // A stream may start with HTTP/2's small default window. Its first update then also grows the window to full size.
-    const growth = receiveStreamWindow - stream.receiveWindow
-    writeWindowUpdate(this.output, stream.id, consumed + growth)
-    stream.receiveWindow = receiveStreamWindow
-    stream.arrived -= consumed
+    this.receiveWindows.replenishStream(stream)
   }
 
   /** Handles DATA for a stream that is not open. */
@@ -621,7 +564,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
    */
   protected checkProgress(now: number): void {
     // While this side does not read, an incomplete frame is not the peer's fault.
-    const unfinished = (this.reader.isPartial || this.headerBlock.streamId !== 0) && !this.isReadingPaused
+    const unfinished = (this.reader.isPartial || this.headerBlock.streamId !== 0) && !this.congestion.isReadingPaused
     if (this.frameProgress.measureUnfinished(now, unfinished) < this.limits.headerTimeoutMs) return
     this.countLimitHit('header_timeout')
     this.end(ErrorCode.enhanceYourCalm, 'timed out waiting for the rest of a frame or header block')

@@ -31,9 +31,15 @@ export class Sender {
   initialStreamWindow: number = defaultWindow
   /** The peer's setting for the largest frame that it accepts. */
   maxFrameSize: number = defaultMaxFrameSize
-  /** The message bytes that are waiting for a window or the socket, except responses that the memory budget covers. */
+  /**
+   * The message bytes that are waiting for a window or the socket. If there are too many, a server disconnects.
+   * Responses that have reserved memory in the server's budget are not counted, because that already limits them.
+   */
   queuedBytes = 0
-  /** The part of `queuedBytes` that belongs to complete unary responses, whose handlers cannot be asked to wait. */
+  /**
+   * The part of `queuedBytes` that belongs to complete unary responses. Their handlers cannot be asked to wait, so a
+   * server delays further requests instead while this is high.
+   */
   unaryResponseBytes = 0
   /** How many bytes have been written from all queues. A message that was written without queuing does not count. */
   sentBytes = 0
@@ -90,17 +96,13 @@ export class Sender {
 
   /** Starts sending the messages that a client has queued on a stream before the stream could be opened. */
   begin(stream: Stream): void {
-    this.countQueued(stream, stream.unsentBytes)
-    if (stream.sendWindow > 0) this.readyStreams.add(stream)
-    this.pump()
+    this.sendQueued(stream, stream.unsentBytes)
   }
 
   /** Sends bytes that already have their prefix, or are not a gRPC message. They are not copied. */
   bytes(stream: Stream, bytes: Uint8Array, tail: Uint8Array = noBytes): void {
     stream.enqueue(bytes, tail)
-    this.countQueued(stream, bytes.length + tail.length)
-    if (stream.sendWindow > 0) this.readyStreams.add(stream)
-    this.pump()
+    this.sendQueued(stream, bytes.length + tail.length)
   }
 
   /** Like `message`, with a tail in several parts. */
@@ -109,8 +111,12 @@ export class Sender {
     const tailLength = tail.reduce((sum, part) => sum + part.length, 0)
     stream.enqueue(framed(message, tailLength))
     for (const part of tail) if (part.length > 0) stream.enqueue(part)
+    this.sendQueued(stream, stream.unsentBytes - unsentBefore)
+  }
 
-    this.countQueued(stream, stream.unsentBytes - unsentBefore)
+  /** Counts the bytes that were just added to a stream's queue, and sends as much as possible. */
+  private sendQueued(stream: Stream, addedBytes: number): void {
+    this.countQueued(stream, addedBytes)
     if (stream.sendWindow > 0) this.readyStreams.add(stream)
     this.pump()
   }
@@ -147,23 +153,11 @@ export class Sender {
       // A ready stream has bytes and a window of its own. So whatever stops it here stops all other streams too.
       if (length <= 0 || this.isSocketFull || this.isTickQuotaUsed) return
 
-      // Think of the message and its tail as one sequence of bytes. The frame holds the range `[queuedOffset, to)` of
-      // that sequence, which may lie in the message, in the tail, or in both.
-      const to = queuedOffset + length
-      const endsMessage = to === total
+      const endsMessage = queuedOffset + length === total
       const endsQueue = endsMessage && stream.isLastQueued
       this.output.frame(FrameType.data, endsQueue ? stream.lastFlags : 0, stream.id, length)
-      if (queuedOffset < queued.length) this.output.bytes(queued, queuedOffset, Math.min(to, queued.length))
-      if (to > queued.length)
-        this.output.bytes(queuedTail, Math.max(0, queuedOffset - queued.length), to - queued.length)
-
-      stream.queuedOffset = to
-      stream.sendWindow -= length
-      stream.unsentBytes -= length
-      stream.sentBytes += length
-      this.sentBytes += length
-      this.window -= length
-      this.countQueued(stream, -length)
+      this.writePayload(queued, queuedTail, queuedOffset, queuedOffset + length)
+      this.countWritten(stream, length)
 
       // Deleting and adding moves the stream to the end of the set, where this loop reaches it again.
       this.readyStreams.delete(stream)
@@ -171,6 +165,26 @@ export class Sender {
       if (!endsQueue && stream.sendWindow > 0) this.readyStreams.add(stream)
       if (endsQueue || stream.isStreaming) stream.sent()
     }
+  }
+
+  /**
+   * Writes the range `[from, to)` of a message followed by its tail. If the message has 10 bytes, `[8, 15)` is
+   * its last 2 bytes and the first 5 of the tail.
+   */
+  private writePayload(message: Uint8Array, tail: Uint8Array, from: number, to: number): void {
+    if (from < message.length) this.output.bytes(message, from, Math.min(to, message.length))
+    if (to > message.length) this.output.bytes(tail, Math.max(0, from - message.length), to - message.length)
+  }
+
+  /** Updates the stream's position, both windows and all counts after `length` queued bytes were written. */
+  private countWritten(stream: Stream, length: number): void {
+    stream.queuedOffset += length
+    stream.sendWindow -= length
+    stream.unsentBytes -= length
+    stream.sentBytes += length
+    this.sentBytes += length
+    this.window -= length
+    this.countQueued(stream, -length)
   }
 
   /** Whether any queued bytes could be sent now. */

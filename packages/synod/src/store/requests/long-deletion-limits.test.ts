@@ -34,7 +34,8 @@ test('a step deletes no more keys than its limit', () => {
   member.apply([{ type: 'leaseRevoke', id: 1n }])
   expect(member.steps).toBeGreaterThan(5)
   member.apply([remove('1', '2')])
-  expect(member.steps).toBe(7)
+  // One step begins the deletion, five delete ten keys each, and the last finds that no key is left.
+  expect(member.steps).toBe(1 + 5 + 1)
   expect(member.results.at(-1)).toMatchObject({ type: 'deleteRange', deleted: 50 })
 })
 
@@ -89,6 +90,7 @@ test('a transaction is fully applied even if its response is too large', () => {
   unlimited.apply(operations)
   limited.apply(operations, { pairsMax: 49 })
 
+  // Both transactions respond with an error, and yet both stores end in the same state.
   expect(limited.results.slice(-2)).toEqual([errors.appliedWithoutAnswer, errors.appliedWithoutAnswer])
   expect(snapshotOf(limited.machine.store)).toEqual(snapshotOf(unlimited.machine.store))
 })

@@ -8,7 +8,13 @@ import type { PutRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 // Comparing every pair of operations would take quadratic time. Instead, the algorithm sweeps over the keys in
 // ascending order. A put touches one key, and a deletion touches an interval of keys. Each branch of the transaction
 // keeps count of which of its operations touch the current key. At a put, those counts show whether another change
-// conflicts with it.
+// conflicts with it. For the branch "delete from a up to c, put d, put b", the sweep meets these points:
+//
+//     key   point                    deletions that touch the key
+//     a     the deletion starts      1
+//     b     put                      1, so the put conflicts, and the sweep stops
+//     c     the deletion ends        0
+//     d     put                      0
 
 /** The kinds of changes that are counted. A deletion is unbounded if its range has no end key. */
 const kinds = { put: 0, boundedDeletion: 1, unboundedDeletion: 2 } as const
@@ -28,7 +34,8 @@ class Branch {
    *
    * The counts are stored as a Fenwick tree, which gives the sum over the first operations in logarithmic time. Its
    * nodes are numbered from 1. Node n holds the sum over the `n & -n` (the lowest set bit of n) operations that end
-   * with the nth.
+   * with the nth. For example, node 4 covers the operations 1 to 4, and node 6 the operations 5 and 6. So the sum over
+   * the first six is node 6 plus node 4.
    */
   private touching: number[] | undefined
 

@@ -43,6 +43,10 @@ interface MergePass {
  *
  * - its _rank_, which is the number to sort by, negated for descending order;
  * - its _place_, which is the position in the revision log of the change that has the key's value.
+ *
+ * For example, a request wants the two highest versions, and the keys at the places 11, 12 and 13 have the versions 1,
+ * 5 and 3. The array is then `[-1, 11, -5, 12, -3, 13]`, and a cut leaves `[-5, 12, -3, 13]`. Indexes and lengths in
+ * this class count array elements, which is why they advance by 2.
  */
 export class Selection {
   private readonly log: RevisionLog

@@ -118,11 +118,13 @@ export class UnreadRange implements UnreadPairs {
   }
 
   /**
-   * Returns the most matching keys that the scan passes on. It stops at the next one, which settles the outcome.
+   * Returns how many matching keys the scan passes on. If it finds one more, the outcome is clear and it stops. For
+   * example, with 1,000 matching keys and a `pairsMax` of 500:
    *
-   * - If the client's limit is above the server's (`pairsMax`), one key too many for the server makes the request fail.
-   * - Otherwise, in key order, one key beyond the client's limit shows that there are `more`.
-   * - In any other order, even the last key may belong to the result, so the scan cannot stop early.
+   *     limit   order       returns    because
+   *     none    any         500        the 501st key shows that the request must fail
+   *     10      key order   10         the 11th key shows that there are `more`
+   *     10      any other   Infinity   even the last key may sort among the first ten
    */
   private matchesMaxOfScan(mustSort: boolean): number {
     if (this.limit > this.pairsMax) return this.pairsMax

@@ -53,7 +53,13 @@ const noChanges: readonly KeyValue[] = []
  * Writes the next revision: the _changes_ (puts and deletions of single keys) of one operation.
  *
  * `put` and `deleteRange` append their changes to the revision log at once. Readers stop at `committedEnd`, so they see
- * none of those changes until `commit` makes them visible together.
+ * none of those changes until `commit` makes them visible together. For a transaction with two puts:
+ *
+ *                       log.end   committedEnd   this.revision   store.revision
+ *     before            100       100            7               7
+ *     after one put     101       100            8               7
+ *     after both        102       100            8               7
+ *     after `commit`    102       102            8               8
  *
  * Deleting many keys takes long, so it is done in steps, between which other work can run.
  */

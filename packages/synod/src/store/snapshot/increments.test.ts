@@ -72,46 +72,62 @@ function reclaimAll(store: Store): void {
   while (store.reclaim(pagesPerCall)) continue
 }
 
+/** A full snapshot of a machine, followed by an incremental one for each call of `save`. */
+class SnapshotChain {
+  private readonly increments: ReplicatedStore['increments']
+  private readonly pieces: Uint8Array[]
+  private savedVersion: ReplicatedStore['increments']['version']
+
+  constructor(machine: ReplicatedStore) {
+    this.increments = machine.increments
+    this.savedVersion = this.increments.version
+    this.pieces = piecesOf(machine.snapshot())
+    this.increments.keepFrom(this.savedVersion)
+  }
+
+  save(): void {
+    const { version } = this.increments
+    this.pieces.push(...piecesOf(this.increments.since(this.savedVersion)))
+    this.savedVersion = version
+    this.increments.keepFrom(version)
+  }
+
+  /** Loads the whole chain into a new machine. */
+  restore(): ReplicatedStore {
+    const restored = new ReplicatedStore(crc32)
+    const sink = restored.install()
+    for (const piece of this.pieces) sink.write(piece)
+    sink.finish()
+    return restored
+  }
+}
+
 // Goal: a snapshot and its incremental snapshots give the same state as one full snapshot, whatever was reclaimed in
 // between. Method: equal states have equal snapshot bytes.
 test('a snapshot and its incremental snapshots restore every readable revision', () => {
   fc.assert(
     fc.property(fc.array(aStep, { minLength: 30, maxLength: 60, size: 'max' }), (steps) => {
       const machine = new ReplicatedStore(crc32)
-
-      // `chain` gets the pieces of a full snapshot, and then those of an incremental one at each save.
-      const { increments } = machine
-      let saved = increments.version
-      const chain = piecesOf(machine.snapshot())
-      increments.keepFrom(saved)
-      const save = (): void => {
-        const { version } = increments
-        chain.push(...piecesOf(increments.since(saved)))
-        saved = version
-        increments.keepFrom(saved)
-      }
+      const chain = new SnapshotChain(machine)
 
       for (const step of steps) {
         const { store, appliedIndex } = machine
-        if (step === 'save') save()
+        if (step === 'save') chain.save()
         else if (step === 'recover') machine.recovered(appliedIndex + 1)
         else apply(machine, operationFor(step, store, appliedIndex))
         reclaimAll(store)
       }
-      save()
+      chain.save()
 
-      const restored = new ReplicatedStore(crc32)
-      const sink = restored.install()
-      for (const piece of chain) sink.write(piece)
-      sink.finish()
+      const restored = chain.restore()
       expect(Buffer.concat(piecesOf(restored.snapshot()))).toEqual(Buffer.concat(piecesOf(machine.snapshot())))
 
       reclaimAll(restored.store)
       reclaimAll(machine.store)
       expect(restored.store.sizeInUseBytes).toBe(machine.store.sizeInUseBytes)
 
-      // The original store keeps the keys that were deleted in its compacted revision. Snapshots include those only
-      // with `sharesCompactedRevision`, so otherwise the two stores may differ in their keys and total size.
+      // The original store keeps the keys that were deleted in its compacted revision. Only the newer format can
+      // include those, which `sharesCompactedRevision` reports. Otherwise the keys and total sizes may differ.
       if (!machine.store.sharesCompactedRevision) return
       expect([...restored.store.keys.keys()]).toEqual([...machine.store.keys.keys()])
       expect(restored.store.sizeBytes).toBe(machine.store.sizeBytes)

@@ -36,13 +36,19 @@ export class StoreSink implements SnapshotSink {
   private sum = 0
   /** What comes next: the header, or parts. At `end`, a snapshot is complete, and an increment may follow. */
   private state: 'header' | 'parts' | 'end' = 'header'
-  /** The earliest kind that the next part may have. It starts at `alarm`, unless the header allows a users part. */
+  /**
+   * Enforces the order of the parts: the next one must have this kind or a later one. After a lease, for example, an
+   * alarm is refused. It starts at `alarm`, unless the header allows a users part.
+   */
   private earliestKind: number = partKinds.alarm
   /** The revision and position of the change that was read last. */
   private lastChange = { modRevision: 0, position: 0 }
   /**
-   * The number of keys whose latest change so far names a lease that does not exist. That is normal for an old change,
-   * whose lease has ended since. But by the end, a later change must have replaced it, and this must be 0.
+   * The number of keys whose latest change so far names a lease that does not exist. It must be 0 at the end.
+   *
+   * Until then, such keys are normal. Suppose that a key was put with a lease in revision 5, and deleted in revision
+   * 9 because the lease expired. The snapshot has both changes, but not the lease. So the put raises this count to 1,
+   * and the deletion lowers it again.
    */
   private keysWithoutLease = 0
   /** The leases as they were before the current incremental snapshot. Undefined while the full snapshot is read. */

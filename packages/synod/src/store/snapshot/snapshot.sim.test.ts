@@ -117,6 +117,7 @@ test('snapshots and hashes match earlier releases until the upgrade, and are equ
   expect(live.keys.size).toBe(2)
   expect(loaded.keys.size).toBe(1)
 
+  // `upgrade` switches a store to the new format. From then on, the two stores must be equal after every operation.
   for (const operation of [{ type: 'upgrade' } as const, remove('b'), compact(5)]) {
     for (const store of [live, loaded]) store.apply(operation)
     expect(snapshotBytes(loaded)).toEqual(snapshotBytes(live))
@@ -132,6 +133,7 @@ test('snapshots and hashes match earlier releases until the upgrade, and are equ
 test('a snapshot has the lease checkpoints from the moment it started', () => {
   const store = new Store()
   // A checkpoint records the time, and the leases that clients are renewing. A lease that it omits has been idle.
+  // `grantedThrough: 1` limits these checkpoints to the first lease that was granted.
   const checkpoint = (time: number, renewed: bigint[]): void => {
     store.apply({ type: 'leaseCheckpoint', term: 0, time, grantedThrough: 1, renewed, renewableUntil: time + 9 })
   }
@@ -144,6 +146,6 @@ test('a snapshot has the lease checkpoints from the moment it started', () => {
   checkpoint(500, [1n])
   const { leases } = restore(drain(snapshot))
 
-  // Lease 1 was idle from time 100 to 300. The checkpoints cover only the first grant, so lease 2 has no idle time.
+  // Lease 1 was idle from time 100 to 300, and its renewal at 500 is not in the snapshot. No checkpoint covers lease 2.
   expect([...leases.values()].map((lease) => leases.idleTime(lease))).toEqual([200, 0])
 })

@@ -93,6 +93,9 @@ export class StoreSnapshot implements SnapshotSource {
   /**
    * A buffer for the encoded parts, whose bytes are in `out.control`. It starts small, because many stores are tiny,
    * and grows to a little more than one piece.
+   *
+   * Parts are encoded whole, so they overshoot the size of a piece. If `fill` has encoded 260 KiB, `next` returns
+   * the first 256. The following `fill` moves the other 4 KiB to the front, and appends further parts to them.
    */
   private readonly out = new Writer()
   /** The offset in `out` up to which `next` has returned the bytes. */

@@ -51,8 +51,12 @@ test.each<[string, (member: WatchedMember) => void]>([
   expect(member.store.log.pinned, 'the watch no longer keeps history from being freed').toBe(false)
 })
 
-// One revision deletes 3,000 keys and puts one, and the store is compacted at that revision. `pages` is how much
-// history is then reclaimed. Only an upgraded store writes snapshots in the new format, which keeps that revision.
+// One revision deletes 3,000 keys and puts one. The store is compacted at that revision, and a watch then starts there.
+//
+// - `pages`: how much of the history is freed before the watch starts. A page has up to 1,024 changes, so 99 is all.
+// - `isRestored`: the watch runs on a copy of the store, which was loaded from a snapshot.
+// - `isUpgraded`: that snapshot has the new format. The old one omits the deletions of the compacted revision.
+// - `events`: how many events the watch must receive.
 test.for([
   { state: 'not reclaimed', pages: 0, events: 3001 },
   { state: 'reclaimed in part', pages: 4, events: 3001 },

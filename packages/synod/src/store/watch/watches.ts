@@ -48,7 +48,16 @@ const noParts: readonly Uint8Array[] = []
  * - `over`: the watch has been removed.
  *
  * `watch.next` is the revision at which a scan for the watch would start. It is not advanced while the watch is live,
- * but is brought up to date when the watch stops being live.
+ * but is brought up to date when the watch stops being live. For example, in a store at revision 50:
+ *
+ *     what happens                          state     next   pending
+ *     a watch is added, from revision 10    behind    10
+ *     a scan reads up to revision 50        live      51     10 to 50
+ *     `work` delivers the events            live      51
+ *     51 is applied, and then delivered     live      51
+ *     52 and 53 are applied                 live      51     52, 53
+ *     `work` finds the reader not ready     waiting   52
+ *     `resume` is called                    behind    52
  */
 export class Watches implements StoreObserver {
   private store: Store

@@ -19,9 +19,9 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // was not. Method: callers use the correct members a, b and c, and lose some responses. The faulty member d knows each
 // call in advance. Before and between its attempts, d proposes commands in the name of its client, key or session.
 //
-// A call comes either from a client, which may send it through any member, or from a member itself. A client numbers
-// its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the count of commands
-// that it saw before the call. Any call may also have an idempotency key.
+// A call comes either from a client, which may send it through any member, or from a member itself. Members recognize a
+// repeated call by the client's ID and `sequence` number, or by an idempotency key. d attacks those records: it sends
+// other commands under the same number or key, or makes the members forget the outcome of a call.
 //
 // `cluster.choose(n)` draws a random number below n. A failure is either `Rejected`, which promises that the command
 // was not applied, or `Unknown`, which promises nothing.
@@ -72,15 +72,19 @@ function asSeenByCaller(failure: Failure, isInDoubt: boolean): Failure {
   return finalFailure({ intent: { type: 'command' }, isInDoubt } as Call, failure)
 }
 
+/** Checks a caller's response against the final list of applied commands. */
 function checkRecord({ command, response, copies }: CallRecord, applied: readonly string[]): void {
   const times = applied.filter((entry) => entry === command).length
 
+  // A result is the final list, up to and including this command.
   if (!isFailure(response)) {
     const result = response as readonly string[]
     expect(result.at(-1), `the result of ${command}`).toBe(command)
     expect(applied.slice(0, result.length), `the result of ${command}`).toEqual(result)
   }
 
+  // The call itself is applied at most once, and not at all if it was rejected. But nothing can stop d from sending the
+  // same command as a new call of its own. `copies` counts how often it has done so.
   const timesMax = response instanceof Rejected ? copies : copies + 1
   expect(times, `applications of ${command}, which got ${String(response)}`).toBeLessThanOrEqual(timesMax)
 }
@@ -89,9 +93,11 @@ function checkRecord({ command, response, copies }: CallRecord, applied: readonl
 async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
   const records: CallRecord[] = []
   for (let number = 1; number <= calls; number++) {
+    // `since` is the count of commands that the client saw before the call, and `lowest` is the oldest call that it
+    // still waits for. It uses only even numbers, which leaves d an odd one with which to attack just this call.
     const since = replicaOf(cluster, 'a').machine.state.commands
-    // The client uses only even numbers. The move 'raise lowest' uses the next odd one, and so affects only this call.
     const sequence = 2 * number
+    // Three calls in four come from the client, and one in three has a key.
     const client = cluster.choose(4) > 0 ? { id: 'client', sequence, lowest: sequence, since } : undefined
     const key = cluster.choose(3) === 0 ? `key ${number}` : undefined
 
@@ -110,6 +116,7 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
 
 async function expectTrueOutcomes(runs: { seeds: number; calls: number; disturbances: boolean }): Promise<void> {
   const { seeds, calls, disturbances } = runs
+  // The members remember only one client, so d can make them forget the real one by posing as another.
   const limits = { ...systemLimits, clients: 1 }
   const options = { machine, engine: 'pbft', members: ['a', 'b', 'c', 'd'], limits, seeds, disturbances } as const
   const responses: unknown[] = []

@@ -3,17 +3,14 @@ import type { CommandContext } from '../../machine/index.ts'
 /** Reports a bug in the machine under test. */
 export type Fault = (message: string, cause?: Error) => void
 
-/**
- * The contexts for two runs of one command, called the trial run and the real run. The two contexts behave alike, and
- * either may be used first. A _request_ is a call of a context's `effect`, `schedule`, `cancel` or `emit`.
- */
-export interface Repeatable {
-  readonly trial: CommandContext<unknown>
-  /** The requests that were made through `trial`. Each is its name, followed by its arguments unless it was refused. */
-  readonly trialRequests: readonly unknown[]
-  readonly real: CommandContext<unknown>
-  /** The requests that were made through `real`, in the same form. */
-  readonly realRequests: readonly unknown[]
+/** One of the two runs of a command. */
+export interface Run {
+  readonly context: CommandContext<unknown>
+  /**
+   * The run's _requests_ so far, which are its calls of the context's `effect`, `schedule`, `cancel` or `emit`. Each is
+   * the method's name, followed by its arguments unless the request was refused.
+   */
+  readonly requests: readonly unknown[]
 }
 
 /** What the original context did with a request. The object is empty if the request was accepted. */
@@ -28,13 +25,13 @@ interface Outcome {
  * recorded. The second run is served from that record: its third random number, say, is the first run's third, and its
  * third request is refused if the first run's third was.
  */
-export function repeatable(context: CommandContext<unknown>): Repeatable {
+export function repeatable(context: CommandContext<unknown>): readonly [first: Run, second: Run] {
   // The record, which both contexts share.
   const randomNumbers: number[] = []
   const outcomes: Outcome[] = []
 
-  /** Returns a context that appends each of its requests to `requests`, as its name and arguments. */
-  const contextWith = (requests: unknown[]): CommandContext<unknown> => {
+  const createRun = (): Run => {
+    const requests: unknown[] = []
     let drawCount = 0
     const random = (): number => {
       const position = drawCount++
@@ -59,7 +56,7 @@ export function repeatable(context: CommandContext<unknown>): Repeatable {
       }
     }
 
-    return {
+    const runContext = {
       ...context,
       random,
       effect: recording('effect', context.effect),
@@ -67,11 +64,10 @@ export function repeatable(context: CommandContext<unknown>): Repeatable {
       cancel: recording('cancel', context.cancel),
       emit: recording('emit', context.emit),
     }
+    return { context: runContext, requests }
   }
 
-  const trialRequests: unknown[] = []
-  const realRequests: unknown[] = []
-  return { trial: contextWith(trialRequests), trialRequests, real: contextWith(realRequests), realRequests }
+  return [createRun(), createRun()]
 }
 
 function outcomeOf(request: () => void): Outcome {

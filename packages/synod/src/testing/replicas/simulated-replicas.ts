@@ -22,6 +22,7 @@ import { smallMemberOptions } from '../member-world.ts'
 import { Disturbances } from './disturbances.ts'
 import { IdleTime } from './idle-time.ts'
 import type { Fault } from './repeatable.ts'
+import { ScenarioActivity } from './scenario-activity.ts'
 import { ScenarioClock } from './scenario-clock.ts'
 import type { SimulatedReplicasOptions } from './simulated-replicas-options.ts'
 import {
@@ -33,12 +34,11 @@ import {
 } from './simulated-timing.ts'
 import { throwIfStatesDiffer } from './state-comparison.ts'
 import { strictMachine } from './strict-machine.ts'
+import { WallClocks } from './wall-clocks.ts'
 
 /** Any state machine that a member can be started with. The public signatures spell this type out. */
 type AnyMachineCode = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
 
-/** The simulation starts on 1 January 2030. */
-const epoch = 1_893_456_000_000
 /** How often the simulation checks whether the members have reached the state that it waits for. */
 const pollEveryMs = 20
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
@@ -77,6 +77,9 @@ export class SimulatedReplicas<
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly world: World<MachineMember>
   private readonly clock: ScenarioClock
+  private readonly wallClocks: WallClocks
+  /** Is told what the scenario does, in order to notice if it hangs. */
+  private readonly activity: ScenarioActivity
   private readonly idleTime: IdleTime
   /** The replica of each member's latest incarnation. */
   private readonly replicas = new Map<NodeId, Replica>()
@@ -84,8 +87,6 @@ export class SimulatedReplicas<
   private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
   /** The members that `deploy` has given other code. */
   private readonly deployedMachines = new Map<NodeId, AnyMachineCode>()
-  /** How far `skewClock` has set each member's wall clock ahead, in milliseconds. */
-  private readonly clockErrors = new Map<NodeId, number>()
   /** Set when a member logs that a migration has failed, so that `upgrade` can throw. */
   private failedMigration: Error | undefined
   private readonly disturbances: Disturbances<MachineMember> | undefined
@@ -109,12 +110,15 @@ export class SimulatedReplicas<
 
     this.stream = this.world.draws.for('scenario')
     this.clock = new ScenarioClock(this.world.schedule)
+    this.wallClocks = new WallClocks(this.clock, this.members)
+    this.activity = new ScenarioActivity(this.world, this.clock)
     this.idleTime = new IdleTime({
       clock: this.clock,
+      activity: this.activity,
       world: this.world,
       running: () => this.runningReplicas().map(([, replica]) => replica),
       isDisturbed: () => this.disturbances?.isDisturbing === true,
-      clusterTime: () => this.clusterTime(),
+      clusterTime: () => this.wallClocks.majorityTime(),
     })
 
     if (options.disturbances !== false)
@@ -128,15 +132,7 @@ export class SimulatedReplicas<
   /** Builds a member each time that the world starts its process. `ports` are its simulated disk, network and clock. */
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
     const { engine = defaultEngine, perform, effectTimeout, keyRetention } = this.options
-    const machine = this.deployedMachines.get(self) ?? this.options.upgradeFrom ?? this.options.machine
-
-    // Wrap the machine in checks that find nondeterminism and similar bugs.
-    const reportFault: Fault = (message, cause) => {
-      if (this.fault !== undefined) return
-      this.fault = `${self}: ${message}`
-      this.faultCause = cause
-    }
-    const checkedMachine = strictMachine(machine, reportFault, () => this.world.spendApplyTime(self))
+    const checkedMachine = this.checkedMachineOf(self)
     const { isByzantine } = faultModels[engine]
 
     // Free the storage of the member's previous incarnation.
@@ -147,12 +143,6 @@ export class SimulatedReplicas<
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
     // Any cluster ID will do, as long as all members have the same.
     const identity = { self, cluster: '00000000000000c1', membership, diskId }
-
-    // Of all that a replica logs, only a failed migration matters here. No other error has a `version` field.
-    const logError = (message: string, fields: object = {}): void => {
-      if ('version' in fields && 'error' in fields)
-        this.failedMigration = new Error(`${message}\n${String(fields.error)}`, { cause: fields.error })
-    }
 
     const replica = new Replica({
       engine,
@@ -168,13 +158,35 @@ export class SimulatedReplicas<
       limits: this.options.limits,
       effectTimeout,
       keyRetention,
-      log: { debug: ignore, info: ignore, warn: ignore, error: logError },
+      log: {
+        debug: ignore,
+        info: ignore,
+        warn: ignore,
+        error: (message, fields) => this.noticeFailedMigration(message, fields),
+      },
       timeout: 30_000,
     })
 
     this.replicas.set(self, replica)
     this.handles.set(self, this.handleOf(self, replica))
     return replica.member
+  }
+
+  /** Returns the code that the member is to run, wrapped in checks that find nondeterminism and similar bugs. */
+  private checkedMachineOf(self: NodeId): ReturnType<typeof strictMachine> {
+    const machine = this.deployedMachines.get(self) ?? this.options.upgradeFrom ?? this.options.machine
+    const reportFault: Fault = (message, cause) => {
+      if (this.fault !== undefined) return
+      this.fault = `${self}: ${message}`
+      this.faultCause = cause
+    }
+    return strictMachine(machine, reportFault, () => this.world.spendApplyTime(self))
+  }
+
+  /** Receives the errors that replicas log. Only a failed migration matters, and no other has a `version` field. */
+  private noticeFailedMigration(message: string, fields: object = {}): void {
+    if ('version' in fields && 'error' in fields)
+      this.failedMigration = new Error(`${message}\n${String(fields.error)}`, { cause: fields.error })
   }
 
   /**
@@ -197,20 +209,10 @@ export class SimulatedReplicas<
         clock.start('alarm', delay, () => {
           if (world.node(self).lives(life)) ring()
         }),
-      wallClock: () => this.wallClockOf(self),
+      wallClock: () => this.wallClocks.timeAt(self),
       seed: () => `${self} ${life} ${random(seeds)} ${random(seeds)}`,
       random: () => ports.random(),
     }
-  }
-
-  private wallClockOf(member: NodeId): number {
-    return Math.max(0, epoch + Math.floor(this.clock.now + (this.clockErrors.get(member) ?? 0)))
-  }
-
-  /** The time that a majority of the wall clocks has reached. */
-  private clusterTime(): number {
-    const latestFirst = this.members.map((member) => this.wallClockOf(member)).toSorted((a, b) => b - a)
-    return present(latestFirst[Math.floor(latestFirst.length / 2)], 'a cluster has members')
   }
 
   private runningReplicas(): [NodeId, Replica][] {
@@ -268,7 +270,7 @@ export class SimulatedReplicas<
   async sleep(milliseconds: number): Promise<void> {
     return new Promise((resolve) => {
       this.clock.start('sleep', milliseconds, () => {
-        this.idleTime.woke()
+        this.activity.woke()
         resolve()
       })
     })
@@ -277,14 +279,14 @@ export class SimulatedReplicas<
   /** Sets a member's wall clock ahead of the true time by this many milliseconds, or behind it if they are negative. */
   skewClock(member: NodeId, milliseconds: number): void {
     this.checkMember(member)
-    this.idleTime.changed()
-    this.clockErrors.set(member, milliseconds)
+    this.activity.changed()
+    this.wallClocks.skew(member, milliseconds)
   }
 
   /** Kills a member. Unless `power` is false, its computer also loses power, and with it unsynced writes. */
   crash(member: NodeId, power = true): void {
     this.checkMember(member)
-    this.idleTime.changed()
+    this.activity.changed()
     this.endProcess(member, power)
   }
 
@@ -300,7 +302,7 @@ export class SimulatedReplicas<
   /** Restarts a member. Does nothing if it is running. */
   start(member: NodeId): void {
     this.checkMember(member)
-    this.idleTime.changed()
+    this.activity.changed()
     this.startProcess(member)
   }
 
@@ -378,7 +380,7 @@ export class SimulatedReplicas<
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
 
-    // Let lagging members catch up. This uses the clock directly, because `idleTime` counts the calls of `sleep` to
+    // Let lagging members catch up. This uses the clock directly, because `activity` counts the calls of `sleep` to
     // detect a scenario that polls forever, and these waits are not the scenario's.
     const commandCounts = (): number[] => this.runningReplicas().map(([, { machine }]) => machine.state.commands)
     const until = this.world.now + catchUpMs

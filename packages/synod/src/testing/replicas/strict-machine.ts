@@ -85,17 +85,17 @@ class StrictDefinition implements Definition {
   ): unknown {
     // Each run gets a context of its own. Both give the same random numbers, and each records the effects, timers and
     // events that its run requests. Only the first run's requests take effect.
-    const { real, realRequests, trial, trialRequests } = repeatable(context)
-    const first = this.attempt(() => run(real))
+    const [firstRun, secondRun] = repeatable(context)
+    const first = this.attempt(() => run(firstRun.context))
     // Make `Math.random()` and similar functions repeat their values too.
     rewindCommand()
-    const second = this.attempt(() => run(trial))
+    const second = this.attempt(() => run(secondRun.context))
 
     if (first.text !== second.text)
       this.fault(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
 
-    const requested = encodeValue(realRequests, 'the requests')
-    const requestedAgain = encodeValue(trialRequests, 'the requests')
+    const requested = encodeValue(firstRun.requests, 'the requests')
+    const requestedAgain = encodeValue(secondRun.requests, 'the requests')
     if (requested !== requestedAgain)
       this.fault(nondeterminism(name, occasion, `requests ${requested}, and then ${requestedAgain}`))
 

@@ -87,6 +87,20 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     return this.storage.state
   }
 
+  /** Notes which change the checks are about, and the version that the state will have after its `commit`. */
+  private beginChange(occasion: string, nextVersion = this.version): void {
+    this.occasion = occasion
+    this.nextVersion = nextVersion
+  }
+
+  private beginCommand(command: unknown): void {
+    this.spendTime()
+    this.beginChange(`at the command ${encodeValue(command, 'command')}`)
+  }
+
+  // Checks for a machine with `execution: 'leader'`. The leader calls `record` inside `speculate`, and every member
+  // later calls `replay`.
+
   get writeRecorder(): WriteRecorder | undefined {
     const recorder = recorderOf(this.storage)
     if (recorder === undefined) return undefined
@@ -115,9 +129,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
 
   /** Runs a command on the leader, and collects its writes in `writes`. */
   private record(recorder: WriteRecorder, command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
-    this.spendTime()
-    this.occasion = `at the command ${encodeValue(command, 'command')}`
-    this.nextVersion = this.version
+    this.beginCommand(command)
 
     try {
       return recorder.record(command, context, writes)
@@ -131,8 +143,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
 
   /** Applies the writes that the leader has recorded for a command. That must never fail. */
   private replay(recorder: WriteRecorder, writes: string, inputs: Pick<CommandContext, 'now' | 'random'>): void {
-    this.occasion = 'after the writes of a command'
-    this.nextVersion = this.version
+    this.beginChange('after the writes of a command')
 
     try {
       recorder.replay(writes, inputs)
@@ -142,17 +153,16 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     }
   }
 
+  // Checks for the changes that every member runs itself.
+
   apply(command: unknown, context: CommandContext<unknown>): unknown {
-    this.spendTime()
-    this.occasion = `at the command ${encodeValue(command, 'command')}`
-    this.nextVersion = this.version
+    this.beginCommand(command)
     // Each run gets its own copy, since a storage may keep or freeze the command.
     return this.runTwice('apply', context, (runContext) => this.storage.apply(copyOf(command), runContext))
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
-    this.occasion = `in the migration to version ${version}`
-    this.nextVersion = version
+    this.beginChange(`in the migration to version ${version}`, version)
     this.runTwice('migrate', context, (runContext) => this.storage.migrate(version, runContext))
   }
 
@@ -167,17 +177,17 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   ): unknown {
     const { storage, occasion } = this
     const before = checksumOf(storage.digest())
-    // Each run gets its own context: `trial` for the first, and `real` for the second. Both give the same random
-    // numbers. Each lists the effects, timers and events that its run requests, so that those are compared too.
-    const contexts = repeatable(context)
+    // Each run gets its own context. Both give the same random numbers, and each lists the effects, timers and events
+    // that its run requests, so that those are compared too.
+    const [firstRun, secondRun] = repeatable(context)
 
-    const first = attempt(() => run(contexts.trial), contexts.trialRequests)
+    const first = attempt(() => run(firstRun.context), firstRun.requests)
     storage.rollback()
     if (checksumOf(storage.digest()) !== before) this.reportBug(`a rollback does not restore the state ${occasion}`)
 
     // Let `Math.random()` and its like return the same values again.
     rewindCommand()
-    const second = attempt(() => run(contexts.real), contexts.realRequests)
+    const second = attempt(() => run(secondRun.context), secondRun.requests)
     if (first.text !== second.text)
       this.reportBug(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
 
@@ -222,6 +232,8 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       this.reportBug(`a snapshot changes the state ${this.occasion}`)
     copy.close()
   }
+
+  // The remaining methods check nothing. They only pass the call on, and keep `version` up to date.
 
   rollback(): void {
     this.storage.rollback()
