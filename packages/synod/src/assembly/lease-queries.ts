@@ -23,9 +23,12 @@ const pairVotersMax = 3
  * or asks for its remaining time. Queries are made and answered by the lessor, the part of the store that times the
  * leases. A query that is lost is not sent again, but times out. A Byzantine cluster does not use these queries.
  *
- * The danger is a leader that has been replaced without knowing it. It could acknowledge a renewal that the new leader
- * never hears of. So a query names its sender's term, and only the leader of that term responds. In addition, one of
- * two things must prove that no later leader had been elected when the client made its request:
+ * The danger is a leader that has been replaced without knowing it. For example, a and b are cut off from c, d and e,
+ * which elect a new leader. If a still acknowledged b's renewals, the new leader would expire a lease that the client
+ * believes it holds.
+ *
+ * So a query names its sender's term, and only the leader of that term responds. In addition, one of two things must
+ * prove that no later leader had been elected when the client made its request. In the example, neither is possible:
  *
  * - The sender has completed a linearizable read since the request. The query then has `followsRead` set.
  * - The sender and the leader together are a quorum, and both are still in that term.

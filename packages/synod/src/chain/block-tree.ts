@@ -8,6 +8,9 @@ import { present, Subprotocol } from '../core/index.ts'
 // - It is marked invalid if it or one of its ancestors breaks a rule.
 //
 // The connected blocks are numbered in the order in which they were connected. A block's number is its `arrival`.
+// For example, with the chain genesis ← a ← b, suppose that b is received first. It is an orphan until a is received.
+// Then a gets the arrival 1, and b the arrival 2. A parent always has a lower number than its children, and a block's
+// descendants can be found by looking only at higher numbers, without a list of children.
 
 /** A block's hash, in hexadecimal. */
 export type BlockId = string

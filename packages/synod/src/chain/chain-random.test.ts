@@ -23,14 +23,19 @@ const payment = fc
 /**
  * A random step offers `payments` to the pool, and adds a block. With `fromPool`, the block extends the head with all
  * pending payments. Otherwise it extends the block that `parent` selects with `payments`, and may be invalid. The step
- * then moves the head to the block that `head` selects.
+ * then moves the head to the block that `nextHead` selects.
  */
 const step = fc.record({
   parent: fc.nat(),
-  head: fc.nat(),
+  nextHead: fc.nat(),
   fromPool: fc.boolean(),
   payments: fc.array(payment, { maxLength: 3 }),
 })
+
+function expectOnlyRewardsCreateMoney({ ledger }: ChainState<Block, object>): void {
+  const initialMoney = initialBalances.alice + initialBalances.bob
+  expect(moneyIn(ledger)).toBe(initialMoney + rules.reward * ledger.height)
+}
 
 /** Checks that the state equals that of a node which has only ever seen the current chain. */
 function expectSameAsReplay(state: ChainState<Block, object>, chain: Chain<Block, object>): void {
@@ -47,7 +52,7 @@ function expectSameAsReplay(state: ChainState<Block, object>, chain: Chain<Block
 
 test('random trees: undoing restores the state exactly, money is conserved, a block from the pool is valid', () => {
   let reorganizations = 0
-  let included = 0
+  let paymentsFromPool = 0
 
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
@@ -55,7 +60,7 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
       const ids = ['g']
       const selectId = (random: number): string => present(ids[random % ids.length], 'the index is in range')
 
-      for (const [i, { parent, head, fromPool, payments }] of steps.entries()) {
+      for (const [i, { parent, nextHead, fromPool, payments }] of steps.entries()) {
         for (const pending of payments) chain.pool.take(pending)
         const made = fromPool
           ? block(`${i}`, chain.head, [...state.pool.payments])
@@ -64,18 +69,17 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
         ids.push(made.id)
         if (fromPool) {
           expect(chain.moveTo(made.id), 'a block from the pool is valid').toBeDefined()
-          included += made.payments.length
+          paymentsFromPool += made.payments.length
         }
 
         // An invalid block is not in the tree, and cannot become the head.
-        const target = selectId(head)
+        const target = selectId(nextHead)
         if (chain.tree.get(target) !== undefined) {
           const moved = chain.moveTo(target)
           if (moved !== undefined && moved.undone.length > 0) reorganizations++
         }
 
-        const initialMoney = initialBalances.alice + initialBalances.bob
-        expect(moneyIn(state.ledger)).toBe(initialMoney + rules.reward * state.ledger.height)
+        expectOnlyRewardsCreateMoney(state)
         expectSameAsReplay(state, chain)
       }
     }),
@@ -84,5 +88,5 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
 
   // The runs must have reached the interesting cases often enough.
   expect(reorganizations).toBeGreaterThan(100)
-  expect(included).toBeGreaterThan(100)
+  expect(paymentsFromPool).toBeGreaterThan(100)
 })

@@ -84,15 +84,16 @@ export function continueDownload<Block extends ChainBlock, Derived>(
   // would only have them rejected again.
   if (reachedBlock !== blocks.at(-1)) return
 
-  // Ask for more only if the response was a step forward. Usually that means that it has added its last block to the
-  // tree. If several peers send the same blocks, only the first response does so, and the downloads merge into one.
+  // Ask for more only if the response was a step forward. That depends on when its last block entered our tree:
+  //
+  // - With this response: it has brought new blocks. This is the usual case.
+  // - Between our request and this response: another peer was faster. This download ends, so parallel ones merge.
+  // - Before our request: the locator is only a sample, so the peer may have started well below the first block that we
+  //   lack. We go on through these old blocks, as long as each response ends higher than the previous one.
   const isNew = reached.arrival >= arrivalsBefore
-
-  // A response without new blocks can be a step forward too. The locator is only a sample, so the peer may start well
-  // below the first block that we lack. It then sends blocks that we had before we asked, and we go on as long as each
-  // response ends higher than the previous one.
+  const predatesRequest = reached.arrival < download.arrivals
   const reachedEarlier = download.reached === undefined ? undefined : chain.tree.get(download.reached)
-  const passesOldBlocks = reached.arrival < download.arrivals && reached.height > (reachedEarlier?.height ?? 0)
+  const passesOldBlocks = predatesRequest && reached.height > (reachedEarlier?.height ?? 0)
 
   if (isNew || passesOldBlocks) request(node, wanted, peer)
 }

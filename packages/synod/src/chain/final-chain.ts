@@ -7,6 +7,10 @@ import type { ChainBlock } from './chain.ts'
 //
 // 1. It decides the main chain up to that block, which means that it reports those blocks to its host.
 // 2. It prunes its tree of blocks, by discarding all branches that fork off below that block.
+//
+//     genesis ← a ← b ← c      If b becomes final, a and b are decided, and x is discarded.
+//               ↑   ↑          c and y stay "open", because either may still become final.
+//               x   y
 
 /** The state of a node in a chain with finality, where every later chain extends the finalized blocks. */
 export interface FinalChainState<Block, Derived> extends ChainNodeState<Block, Derived> {

@@ -53,6 +53,7 @@ function readsDuring({ state }: Node, action: () => void): number {
 test('an equivocation is found without a search', () => {
   const node = nodeWithLongChain()
 
+  // p equivocates: it makes a second block for slot 500.
   const reads = readsDuring(node, () => placeBlock(node, blockAt(500, { id: 'second' })))
 
   expect(node.state.equivocations['p']?.blocks.map(({ id }) => id)).toEqual(['500', 'second'])
@@ -73,13 +74,15 @@ test('rejecting a block does not visit older blocks', () => {
 
 test('blocks that were decided before a restart do not stay open', () => {
   const node = nodeWithLongChain()
-  // After a restart, all stored blocks are listed as open (not final), although all but the last were decided.
+  // `open` lists the blocks that are not known to be final, and `decided` those that were reported as final. Imitate a
+  // restart, after which all 1,000 blocks are open again, although the first 999 were decided before it.
   for (let height = 1; height < length; height++) node.state.decided.push(`${height}`)
 
   finalize(node, `${length - 1}`)
 
   expect(node.state.open).toEqual([`${length}`])
 
+  // With only one block left open, finalizing is cheap again.
   const readsOfNextCall = readsDuring(node, () => finalize(node, `${length - 1}`))
   expect(readsOfNextCall).toBeLessThan(fewReads)
 })

@@ -1,5 +1,5 @@
 import type { NodeId } from '../core/index.ts'
-import type { BlockId } from './block-tree.ts'
+import type { BlockId, BlockTree } from './block-tree.ts'
 import type { BlockRecord } from './chain-node.ts'
 import type { Caught, Equivocation } from './equivocation.ts'
 import type { FinalChainNode, FinalChainState } from './final-chain.ts'
@@ -73,28 +73,38 @@ function recordEquivocation<Block extends SignedBlock, Derived>(
   env.persist({ type: 'caught', equivocation })
 }
 
-/**
- * Finds the tree's first block with the same producer and slot, if any. The index is brought up to date first, with the
- * blocks that have arrived since the previous call.
- */
+/** Finds the tree's first block with the same producer and slot, if any. */
 function firstInSlot<Block extends SignedBlock, Derived>(
   { state, chain }: SignedChainNode<Block, Derived>,
   wanted: Block,
 ): Block | undefined {
   state.slotIndex ??= { arrivals: 0, blocks: {} }
   const index = state.slotIndex
-  const indexedBlockFor = ({ producer, slot }: Block): Block | undefined => {
-    const id = index.blocks[producer]?.[slot]
-    return id === undefined ? undefined : chain.tree.get(id)?.block
-  }
 
-  for (const { block } of chain.tree.arrivedSince(index.arrivals)) {
-    const bySlot = index.blocks[block.producer] ?? {}
-    index.blocks[block.producer] = bySlot
-    // Keep the slot's earlier block, unless there is none or it has since been removed from the tree.
-    if (indexedBlockFor(block) === undefined) bySlot[block.slot] = block.id
-  }
+  // Bring the index up to date, with the blocks that were added to the tree since the previous call.
+  for (const { block } of chain.tree.arrivedSince(index.arrivals)) addToIndex(index, chain.tree, block)
   index.arrivals = state.tree.arrivals
 
-  return indexedBlockFor(wanted)
+  return indexedBlock(index, chain.tree, wanted)
+}
+
+/** Makes this the block of its producer and slot, unless an earlier one is still in the tree. */
+function addToIndex<Block extends SignedBlock, Derived>(
+  index: SlotIndex,
+  tree: BlockTree<Block, Derived>,
+  block: Block,
+): void {
+  const bySlot = index.blocks[block.producer] ?? {}
+  index.blocks[block.producer] = bySlot
+  if (indexedBlock(index, tree, block) === undefined) bySlot[block.slot] = block.id
+}
+
+/** Returns the index's block for this producer and slot, unless there is none or it has been removed from the tree. */
+function indexedBlock<Block extends SignedBlock, Derived>(
+  index: SlotIndex,
+  tree: BlockTree<Block, Derived>,
+  { producer, slot }: Block,
+): Block | undefined {
+  const id = index.blocks[producer]?.[slot]
+  return id === undefined ? undefined : tree.get(id)?.block
 }

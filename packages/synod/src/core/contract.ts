@@ -5,6 +5,10 @@
  * the environment for effects. A protocol never awaits, imports no platform API, and keeps all mutable data in one
  * plain object. The same class can therefore run in the server, the simulator, the model checker and the browser.
  *
+ * Start with `Protocol`, which lists the handlers, and `Environment`, which lists the effects. They are all that a
+ * simple protocol needs. `LogEngine` adds the methods that a member calls on Raft, Multi-Paxos or PBFT. The small
+ * interfaces after `Environment`, such as `Decides`, are further effects that a protocol may ask for.
+ *
  * These terms are used below:
  *
  * - An _engine_ is a protocol that decides a log of commands. "Decided" and "committed" mean the same.

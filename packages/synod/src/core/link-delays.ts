@@ -39,6 +39,9 @@ export function isInTransit(links: LinkDelays, peer: NodeId): boolean {
 // A nearby learner has caught up if it has acknowledged everything that was committed one heartbeat ago. A distant
 // learner cannot respond that fast, so under constant load it would never qualify. The leader therefore remembers the
 // commit index at several past heartbeats, and compares a distant learner with an older one.
+//
+// For example, with heartbeats every 100 ms, a round trip of 150 ms takes two heartbeats, and the learner's disk gets a
+// third. If `earlierCommits` is [90, 80, 70], that learner is compared with the third entry, and must have index 70.
 
 /** The parts of a Raft or Multi-Paxos leader that are needed here. */
 interface Leader {

@@ -3,6 +3,11 @@ import type { Failure } from './errors.ts'
 
 // The interfaces around a _member_, which is one node of a cluster. The member calls `Ports` for time, disk and
 // network, and the ports call the member back through `Host`. The application is the member's `StateMachine`.
+//
+//     clock, disk and links  ── Host ──▶  member  ── StateMachine ──▶  application
+//                            ◀── Ports ──
+//
+// The file describes `Ports` and its parts, then `StateMachine` with its snapshots, and then the handshake and `Host`.
 
 /**
  * A member's only access to the outside world. The ports use Node.js in production, and are virtual in the simulator.

@@ -37,6 +37,7 @@ export function digestFrom(words: Int32Array): Digest {
   while (equalWords < 8 && cachedWords[8 * slot + equalWords] === words[equalWords]) equalWords++
   if (equalWords === 8 && cached !== undefined) return cached
 
+  // The slot holds another hash, so replace it. Each word gives eight digits, from its highest four bits down.
   for (let i = 0; i < 8; i++) {
     const word = words[i] ?? 0
     cachedWords[8 * slot + i] = word
@@ -131,6 +132,8 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   // The specification shifts all eight variables by one place after each round. For speed, each paragraph below is one
   // round that shifts the variables' roles instead. After four rounds, swapping a–d with e–h restores the roles.
   for (let t = 0; t < 64; t += 4) {
+    // In the specification's terms, the five lines of a round compute Σ1(e), T1, the new e (kept in d), Σ0(a), and the
+    // new a (kept in h).
     let sum = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7))
     h = (h + sum + (g ^ (e & (f ^ g))) + (roundConstants[t] ?? 0) + (w[t] ?? 0)) | 0
     d = (d + h) | 0

@@ -51,15 +51,14 @@ export class Fingerprints {
   add(state: Int32Array): number {
     this.reserve(1)
     this.hash(state, 0, state.length)
-    return this.probe(this.high, this.low, true)
+    return this.insert(this.high, this.low)
   }
 
   /** Returns a state's index, or -1 if it is not in the set. */
   find(state: Int32Array): number {
     this.hash(state, 0, state.length)
-    const found = this.probe(this.high, this.low, false)
-    // `probe` returns a negative number, the complement of the index, only for a known state.
-    return found < 0 ? ~found : -1
+    const indexPlusOne = this.slots[this.probe(this.high, this.low) + 2] ?? 0
+    return indexPlusOne - 1
   }
 
   /**
@@ -88,8 +87,7 @@ export class Fingerprints {
     }
     this.prefetched = touched
 
-    for (let i = 0; i < batch.count; i++)
-      batch.numbers[i] = this.probe(batch.highs[i] ?? 0, batch.numbers[i] ?? 0, true)
+    for (let i = 0; i < batch.count; i++) batch.numbers[i] = this.insert(batch.highs[i] ?? 0, batch.numbers[i] ?? 0)
   }
 
   /** Makes room for `more` states. The table is kept at most 5/8 full, because probing is slow beyond that. */
@@ -120,26 +118,27 @@ export class Fingerprints {
     this.low = finalize(low + Math.imul(this.high, 0x9e3779b1))
   }
 
-  /**
-   * Looks for a fingerprint by linear probing. Returns the complement (`~`) of its index if it is known. Otherwise it
-   * returns the next free index, and inserts the fingerprint if `insertsIfNew` is set.
-   */
-  private probe(high: number, low: number, insertsIfNew: boolean): number {
+  /** Adds a fingerprint unless it is known, and returns what `add` does. */
+  private insert(high: number, low: number): number {
+    const { slots } = this
+    const slot = this.probe(high, low)
+    const indexPlusOne = slots[slot + 2] ?? 0
+    if (indexPlusOne !== 0) return ~(indexPlusOne - 1)
+
+    const index = this.count++
+    slots[slot] = high
+    slots[slot + 1] = low
+    slots[slot + 2] = index + 1
+    return index
+  }
+
+  /** Returns the offset in `slots` of the fingerprint's slot, or else of the empty slot where it belongs. */
+  private probe(high: number, low: number): number {
     const { slots, mask } = this
-    let position = low & mask
-    for (;;) {
+    for (let position = low & mask; ; position = (position + 1) & mask) {
       const slot = 3 * position
-      const indexPlusOne = slots[slot + 2] ?? 0
-      if (indexPlusOne === 0) {
-        if (!insertsIfNew) return this.count
-        slots[slot] = high
-        slots[slot + 1] = low
-        const index = this.count++
-        slots[slot + 2] = index + 1
-        return index
-      }
-      if (slots[slot] === high && slots[slot + 1] === low) return ~(indexPlusOne - 1)
-      position = (position + 1) & mask
+      const isEmpty = (slots[slot + 2] ?? 0) === 0
+      if (isEmpty || (slots[slot] === high && slots[slot + 1] === low)) return slot
     }
   }
 

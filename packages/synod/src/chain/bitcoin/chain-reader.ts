@@ -7,6 +7,7 @@ import type { Block } from './block.ts'
 import { withPosition, type FilePosition } from './file-position.ts'
 import { headerHash, readHeader, writeHeader } from './header.ts'
 import { HeaderTree } from './header-tree.ts'
+import { LooseSegments, mostWorkFirst } from './loose-segments.ts'
 import { mainnet, networks } from './networks.ts'
 import type { Network } from './networks.ts'
 import type { AcceptedHeader } from './rules.ts'
@@ -67,6 +68,9 @@ const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHea
  *   not in that segment _waits_, and is linked when the parent arrives.
  * - A _loose_ segment is built by `finish` from blocks that are still waiting. A later file may supply their missing
  *   parent, so each `finish` builds the loose segments anew.
+ *
+ * For example, after a file with blocks 1, 2, 5 and 6, the growing segment ends at block 2, and 5 and 6 form a loose
+ * segment. If the next file has the blocks 3 and 4, the growing segment reaches block 6, and no loose one is left.
  */
 export class ChainReader {
   /**
@@ -90,8 +94,9 @@ export class ChainReader {
   private readonly anchored: HeaderTree[] = []
   /** The blocks that are not in an anchored segment. */
   private readonly waiting = new WaitingBlocks()
-  /** The loose segments that count as forks, because another one with the same missing parent has more work. */
-  private readonly losingSegments = new Set<HeaderTree>()
+  private readonly loose = new LooseSegments(this.waiting, (root, height) =>
+    this.newSegment(root.header, height, root.position),
+  )
   /** The hashes of the blocks that contain each wanted transaction. */
   private readonly blocksByTransaction = new Map<string, string[]>()
   /** The hash of the first header or block, to which `options.height` refers. */
@@ -123,37 +128,12 @@ export class ChainReader {
 
   /** Builds and checks the loose segments, and updates the results: `tree`, `segments` and `waitingBlocks`. */
   finish(): void {
-    const loose = this.buildLooseSegments()
+    const loose = this.loose.rebuild({ hash: this.firstHash, height: this.options.height })
 
     this.segments = [...this.anchored, ...loose]
     this.tree = this.anchored.at(-1) ?? loose.toSorted(mostWorkFirst)[0]
     const unconnected = loose.filter((segment) => segment !== this.tree)
     this.waitingBlocks = unconnected.reduce((sum, segment) => sum + segment.size, 0)
-  }
-
-  /** Builds a segment for each waiting block whose parent is in no file, and records which of them lose to a rival. */
-  private buildLooseSegments(): HeaderTree[] {
-    const blocksByHash = new Map(this.waiting.all().map((block) => [block.hash, block]))
-    const knownStart = this.findStartOfFirstBlock(blocksByHash)
-
-    const loose: HeaderTree[] = []
-    this.losingSegments.clear()
-    for (const [parent, children] of this.waiting.byParent) {
-      if (blocksByHash.has(parent)) continue
-
-      const height = parent === knownStart?.parent ? knownStart.height : undefined
-      const rivals = children.map((root) => {
-        const segment = this.newSegment(root.header, height, root.position)
-        this.waiting.addWithDescendants(segment, root)
-        return segment
-      })
-
-      // Segments with the same missing parent are forks of one chain, and the one with the most work wins.
-      const losers = rivals.toSorted(mostWorkFirst).slice(1)
-      for (const segment of losers) this.losingSegments.add(segment)
-      loose.push(...rivals)
-    }
-    return loose
   }
 
   /**
@@ -178,7 +158,7 @@ export class ChainReader {
       hashes.flatMap((hash) => {
         const header = tree.find(hash)
         if (header === undefined) return []
-        return { tree, header, isOnBestChain: !this.losingSegments.has(tree) && tree.isOnBestChain(header) }
+        return { tree, header, isOnBestChain: !this.loose.isFork(tree) && tree.isOnBestChain(header) }
       }),
     )
 
@@ -300,36 +280,6 @@ export class ChainReader {
     const isLinked = growing !== undefined && this.waiting.tryToLink(growing, block)
     if (!isLinked) this.waiting.keep(block)
   }
-
-  /**
-   * Works out the height at which the loose segment of the very first block begins. `options.height` is the height of
-   * that block, but its ancestors may have been read after it, and the segment begins at the oldest of them.
-   *
-   * Returns that ancestor's height and the hash of its missing parent. Returns undefined if no height was given, or if
-   * the first block is not among the waiting `blocks`.
-   */
-  private findStartOfFirstBlock(
-    blocks: ReadonlyMap<string, WaitingBlock>,
-  ): { readonly parent: string; readonly height: number } | undefined {
-    const first = blocks.get(this.firstHash ?? '')
-    let { height } = this.options
-    if (first === undefined || height === undefined) return undefined
-
-    let parent = first.previous
-    for (let block = blocks.get(parent); block !== undefined; block = blocks.get(parent)) {
-      parent = block.previous
-      height--
-    }
-
-    if (height > 0) return { parent, height }
-    throw new Malformed(
-      `${first.position.name}: its first block has too many ancestors for height ${this.options.height}`,
-    )
-  }
-}
-
-function mostWorkFirst(a: HeaderTree, b: HeaderTree): number {
-  return Number(b.best.work - a.best.work)
 }
 
 function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {

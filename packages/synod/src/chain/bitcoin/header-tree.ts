@@ -1,7 +1,8 @@
 import { readWords, SynodError } from '../../core/index.ts'
-import { copyWords, DoubleSha256, hashOfText, hashText, isAtMost } from '../double-sha256.ts'
+import { DoubleSha256, hashOfText, hashText, isAtMost } from '../double-sha256.ts'
 import { targetOf, workOf } from '../target.ts'
 import { offsets, readBits, readTime, readVersion, writeHeader } from './header.ts'
+import { hashWords, HeaderIndex } from './header-index.ts'
 import type { Network } from './networks.ts'
 import { isAfterMedian, periodBlocks, requiredBits } from './rules.ts'
 import type { AcceptedHeader } from './rules.ts'
@@ -51,16 +52,13 @@ const futureMax = 7200
 const newestVersion = 4
 /** BIP 94: how much earlier than its parent the first block of a difficulty period may be, in seconds. */
 const timewarpMax = 600
-/** A hash is stored as eight 32-bit words. */
-const hashWords = 8
 
 /**
  * A tree of validated Bitcoin headers, including all forks. `best` is the tip of the chain with the most work. If two
  * chains have equal work, the one that was added first wins.
  *
- * A header's `bits` are its proof-of-work target in compact form. Files hold hundreds of thousands of headers, mostly
- * in order, so hashes are kept as words in one array, and become text only when a lookup needs them. For the same
- * reason, the hash of the header that is being added is not passed around: it stays in `hasher.hash`.
+ * A header's `bits` are its proof-of-work target in compact form. Files hold hundreds of thousands of headers, so the
+ * hashes of the header that is being added and of its parent are kept in reused buffers.
  */
 export class HeaderTree {
   readonly network: Network
@@ -74,14 +72,10 @@ export class HeaderTree {
   /** The number of headers in the tree. */
   size = 0
   private readonly now: number
-  private lastAdded: AcceptedHeader
+  private readonly headers: HeaderIndex
   private readonly hasher = new DoubleSha256()
   /** A reusable buffer for the parent hash of the header that is being added. */
   private readonly parentHashWords = new Int32Array(hashWords)
-  /** The hash of each header, in order of arrival. A header's `place` is its position here. */
-  private hashes: Int32Array = new Int32Array(hashWords * 16)
-  /** Headers by hash. Built only when a header does not follow the previous one, which is rare in most files. */
-  private index: Map<string, AcceptedHeader> | undefined
   /** Caches the decoded form of the last `bits`, which seldom changes. */
   private difficulty: Difficulty = { bits: 0, target: new Int32Array(hashWords), work: 0n }
 
@@ -96,70 +90,57 @@ export class HeaderTree {
     this.hasher.header(header)
     const time = readTime(header)
     const bits = readBits(header)
-    const work = this.checkWork(bits)
+    const work = this.checkWork(this.hasher.hash, bits)
 
     const height = this.fromGenesis ? 0 : (start?.height ?? 0)
     this.start = { parent: undefined, place: 0, height, time, bits, work }
     this.best = this.start
-    this.lastAdded = this.start
-    this.register(this.start)
+    this.headers = new HeaderIndex(this.start, this.hasher.hash)
+    this.size++
   }
 
   /** Validates and adds the 80-byte header at offset `from`, or throws `InvalidHeader`. Duplicates are not added. */
   add(bytes: Uint8Array, from = 0): AcceptedHeader {
-    const { hasher, parentHashWords } = this
+    const { hasher, headers, parentHashWords } = this
     readWords(parentHashWords, bytes, from + offsets.previous, hashWords)
     hasher.header(bytes, from)
 
     // Usually the parent is the header that was added last. Otherwise this header is a duplicate, or is on a fork.
-    let parent = this.lastAdded
-    if (!this.isHashOf(parent, parentHashWords)) {
-      const duplicate = this.findDuplicate()
+    let parent = headers.last
+    if (!headers.hasHash(parent, parentHashWords)) {
+      const duplicate = headers.findAmongForks(hasher.hash)
       if (duplicate !== undefined) return duplicate
-      parent = this.lookUpParent()
+      parent = this.lookUpParent(parentHashWords)
     }
 
     const time = readTime(bytes, from)
     const bits = readBits(bytes, from)
     this.checkRules(parent, { time, bits, version: readVersion(bytes, from) })
-    const work = this.checkWork(bits)
+    const work = this.checkWork(hasher.hash, bits)
 
     const header = { parent, place: this.size, height: parent.height + 1, time, bits, work: parent.work + work }
-    this.register(header)
-    this.lastAdded = header
+    headers.add(header, hasher.hash)
+    this.size++
     if (header.work > this.best.work) this.best = header
     return header
   }
 
-  /** Returns the header that is being added, if the tree has it already. */
-  private findDuplicate(): AcceptedHeader | undefined {
-    // A repetition of the last header is recognized without building the index.
-    if (this.isHashOf(this.lastAdded, this.hasher.hash)) return this.lastAdded
-    return this.indexByHash().get(hashText(this.hasher.hash))
-  }
+  /** Returns the parent with this hash, or throws if the tree does not have it. */
+  private lookUpParent(hash: Int32Array): AcceptedHeader {
+    const parent = this.headers.findAmongForks(hash)
+    if (parent !== undefined) return parent
 
-  /** Returns the parent of the header that is being added, or throws if the tree does not have it. */
-  private lookUpParent(): AcceptedHeader {
-    const parentHash = hashText(this.parentHashWords)
-    const parent = this.indexByHash().get(parentHash)
-    if (parent === undefined)
-      throw new InvalidHeader(`its parent ${parentHash} is missing`, { code: 'unknown-parent', previous: parentHash })
-    return parent
+    const previous = hashText(hash)
+    throw new InvalidHeader(`its parent ${previous} is missing`, { code: 'unknown-parent', previous })
   }
 
   /** Returns the header with this hash, or undefined if it is not in the tree. */
   find(hash: string): AcceptedHeader | undefined {
-    if (this.index !== undefined) return this.index.get(hash)
-
-    const words = hashOfText(hash)
-    // Without an index there has been no fork, so all headers are ancestors of the last one.
-    let ancestor: AcceptedHeader | undefined = this.lastAdded
-    while (ancestor !== undefined && !this.isHashOf(ancestor, words)) ancestor = ancestor.parent
-    return ancestor
+    return this.headers.find(hash)
   }
 
   hashOf({ place }: AcceptedHeader): string {
-    return hashText(this.hashes.subarray(hashWords * place, hashWords * (place + 1)))
+    return this.headers.hashAt(place)
   }
 
   /** Whether the header is part of the chain that ends with `best`. */
@@ -167,22 +148,6 @@ export class HeaderTree {
     let ancestor: AcceptedHeader | undefined = this.best
     while (ancestor !== undefined && ancestor.height > header.height) ancestor = ancestor.parent
     return ancestor === header
-  }
-
-  /** Returns the index, and builds it on first use. */
-  private indexByHash(): Map<string, AcceptedHeader> {
-    if (this.index === undefined) {
-      this.index = new Map()
-      // The first fork is what makes `add` ask for the index. So all headers so far are ancestors of the last one.
-      for (let header: AcceptedHeader | undefined = this.lastAdded; header !== undefined; header = header.parent)
-        this.index.set(this.hashOf(header), header)
-    }
-    return this.index
-  }
-
-  private isHashOf({ place }: AcceptedHeader, hash: Int32Array): boolean {
-    for (let i = 0; i < hashWords; i++) if (hash[i] !== this.hashes[hashWords * place + i]) return false
-    return true
   }
 
   /** Throws unless a child of `parent` may have this target, time and version. */
@@ -221,8 +186,8 @@ export class HeaderTree {
       })
   }
 
-  /** Returns the work that `bits` stands for. Throws unless it is a valid target that the hash in `hasher` meets. */
-  private checkWork(bits: number): bigint {
+  /** Returns the work that `bits` stands for. Throws unless it is a valid target that the hash meets. */
+  private checkWork(hash: Int32Array, bits: number): bigint {
     if (bits !== this.difficulty.bits) {
       const target = targetOf(bits)
       if (target === undefined || target > (targetOf(this.network.limit) ?? 0n))
@@ -232,22 +197,9 @@ export class HeaderTree {
       this.difficulty = { bits, target: targetAsHash, work: workOf(target) }
     }
 
-    if (isAtMost(this.hasher.hash, this.difficulty.target)) return this.difficulty.work
-    const message = `its hash ${hashText(this.hasher.hash)} is above its target: no proof of work`
+    if (isAtMost(hash, this.difficulty.target)) return this.difficulty.work
+    const message = `its hash ${hashText(hash)} is above its target: no proof of work`
     throw new InvalidHeader(message, { code: 'no-proof-of-work' })
-  }
-
-  /** Records a new header under the hash in `hasher`, and counts it. */
-  private register(header: AcceptedHeader): void {
-    if (hashWords * this.size === this.hashes.length) {
-      const larger = new Int32Array(2 * this.hashes.length)
-      larger.set(this.hashes)
-      this.hashes = larger
-    }
-
-    copyWords(this.hashes, this.hasher.hash, hashWords, hashWords * this.size)
-    this.index?.set(hashText(this.hasher.hash), header)
-    this.size++
   }
 }
 

@@ -33,6 +33,7 @@ describe('pitfall M9: ambiguities in a proof', () => {
   })
 
   test('an ID may be an inner node if the prover hides the bottom row', () => {
+    // The block has four transactions. The prover claims that it has two, and gives the inner nodes as their IDs.
     const leftNode = merkleRoot([coinbase, a]).root
     const rightNode = merkleRoot([b, c]).root
     const nodes = [leftNode, rightNode]
@@ -50,8 +51,11 @@ describe('pitfall M9: ambiguities in a proof', () => {
     const unmined = idOf('a payment that was never made')
     const carrier = Uint8Array.from([...hashBytes(idOf('anything')), ...hashBytes(unmined)])
     const mined = headerOf([coinbase, doubleHash(carrier)])
-    // The block has two leaves, but the prover claims four. It presents the coinbase's ID as the node above the first
-    // two, and the halves of `carrier` as the last two.
+    // The block has two leaves, but the prover claims four, and presents the halves of `carrier` as the last two:
+    //
+    //                        root
+    //          coinbase              hash of carrier      the real leaves
+    //      leaf 0    leaf 1        anything   unmined     the claimed leaves, of which 0 and 1 are never shown
     const transactionCount = [4, 0, 0, 0]
     const hashCount = 3
     const hashes = [...hashBytes(coinbase), ...carrier]

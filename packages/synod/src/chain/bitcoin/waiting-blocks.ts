@@ -55,14 +55,15 @@ export class WaitingBlocks {
   tryToLink(segment: HeaderTree, block: WaitingBlock): boolean {
     if (!tryToAddHeader(segment, block)) return false
 
-    // This adds the block's header a second time, which has no effect, and goes on to its height and its descendants.
+    // The header was added only to learn whether its parent is there. Adding it again below is harmless. The blocks
+    // that waited for any of the added ones are now in the segment, so they leave the list.
     for (const linkedHash of this.addWithDescendants(segment, block)) this.byParent.delete(linkedHash)
     return true
   }
 
   /**
    * Adds a block and its waiting descendants to a segment, checks the heights in them, and returns their hashes. The
-   * descendants also stay in the waiting list.
+   * descendants stay in the waiting list, so that the caller can discard the segment and build it again later.
    */
   addWithDescendants(segment: HeaderTree, first: WaitingBlock): string[] {
     // The list grows while the loop runs over it.

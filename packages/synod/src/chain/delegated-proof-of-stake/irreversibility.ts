@@ -6,6 +6,16 @@
 // 2. It is "irreversible" once a quorum has built later blocks on this branch, and so has shown that it knows the block
 //    to be proposed. Those producers are "locked" on the block: they leave it only for a higher proposed one.
 //
+// For example, with four producers a quorum is three. If a, b, c and d take turns, each confirms all heights since its
+// own previous block, and block 1 becomes final as follows:
+//
+//     height  producer  confirms  proposed  irreversible
+//     1       a         1         0         0
+//     2       b         1 to 2    0         0
+//     3       c         1 to 3    1         0             a, b and c have confirmed block 1
+//     4       d         1 to 4    2         0
+//     5       a         2 to 5    3         1             the blocks of c, d and a all show that block 1 is proposed
+//
 // Each block has an `Agreement`, which records this progress. `agreementAfter` computes it from that of the parent.
 
 import type { NodeId } from '../../core/index.ts'
@@ -159,6 +169,9 @@ function compact(tallies: readonly Tally[], producerCount: number): readonly Tal
  * - Its last block shows that it knows the height to be proposed.
  * - It has not skipped that height or a higher one. Otherwise it may have used that height on another branch, and may
  *   already have helped to propose a rival block there.
+ *
+ * For example, a producer makes block 1 here, block 6 on another branch, and block 9 here. Block 9 may confirm only
+ * from height 7, so `skipped` is 6. If block 9 shows that 8 is proposed, the producer is locked on 7 and 8 only.
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
   const locks = producers.flatMap((id) => last[id] ?? [])

@@ -32,27 +32,36 @@ function checkpoint({ epoch, root }: PublishedCheckpoint): Checkpoint {
   return { epoch, root: idOf(root) }
 }
 
+/** Replays the operations. Returns, for each `findHead`, the head that Synod finds and the expected one. */
+function replay(operations: readonly Operation[]): { step: number; found: string; expected: string }[] {
+  const blocks: VotedBlock[] = []
+  const votes: Record<string, LatestVote> = {}
+  const heads = []
+
+  // A `prune` only frees memory in Lighthouse, so it is skipped.
+  for (const [i, operation] of operations.entries()) {
+    if (operation.op === 'block') {
+      const { root, parent, finalized } = operation
+      blocks.push({ id: idOf(root), parent: idOf(parent), finalized: checkpoint(finalized) })
+    } else if (operation.op === 'vote') {
+      const { validator, root, targetEpoch } = operation
+      votes[validator] = laterVote(votes[validator], { root: idOf(root), targetEpoch })
+    } else if (operation.op === 'findHead') {
+      const justified = checkpoint(operation.justified)
+      const finalized = checkpoint(operation.finalized)
+      // A validator's name is its index in `balances`.
+      const stakes = Object.fromEntries(operation.balances.entries())
+      const found = heaviestHead({ blocks: [...blocks], votes: { ...votes }, justified, finalized, stakes })
+      heads.push({ step: i + 1, found, expected: idOf(operation.expectedHead) })
+    }
+  }
+  return heads
+}
+
 describe.each(['no-votes', 'votes', 'ffg-case-01', 'ffg-case-02'])('%s', (name) => {
   const { operations } = JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8')) as { operations: Operation[] }
 
-  // Replay the operations, and record the head at each `findHead`. Each becomes one test.
-  const blocks: VotedBlock[] = []
-  const votes: Record<string, LatestVote> = {}
-  const heads = operations.flatMap((operation, i) => {
-    const { op, root, parent, validator, targetEpoch, balances } = operation
-    if (op === 'block')
-      blocks.push({ id: idOf(root), parent: idOf(parent), finalized: checkpoint(operation.finalized) })
-    if (op === 'vote') votes[validator] = laterVote(votes[validator], { root: idOf(root), targetEpoch })
-    if (op !== 'findHead') return []
-
-    const justified = checkpoint(operation.justified)
-    const finalized = checkpoint(operation.finalized)
-    const stakes = Object.fromEntries(balances.entries())
-    const found = heaviestHead({ blocks: [...blocks], votes: { ...votes }, justified, finalized, stakes })
-    return { step: i + 1, found, expected: idOf(operation.expectedHead) }
-  })
-
-  test.each(heads)('step $step', ({ found, expected }) => {
+  test.each(replay(operations))('step $step', ({ found, expected }) => {
     expect(found).toBe(expected)
   })
 })

@@ -46,10 +46,19 @@ export interface ForkChoice {
 }
 
 /**
- * Chooses the head with LMD-GHOST, filtered by FFG (Buterin and others, "Combining GHOST and Casper", 2020, §4).
- * Starting at the justified checkpoint, it repeatedly takes the child whose subtree has the most stake. Branches that
- * conflict with the finalized checkpoint, or have a different justified one, are excluded regardless of weight. The
- * larger ID wins a tie.
+ * Chooses the head. Starting at the justified checkpoint, it repeatedly takes the child whose subtree has the most
+ * stake, and the larger ID in a tie. For example, with each block's votes in parentheses:
+ *
+ * ```text
+ * justified ← a (0) ← b (2)
+ *     ↑       ↑
+ *     d (4)   c (3)
+ * ```
+ *
+ * The subtree of a weighs 5 and beats d, and then c beats b. So the head is c, although d has more votes of its own.
+ *
+ * Branches that conflict with the finalized checkpoint, or have a different justified one, are excluded regardless of
+ * weight. This rule is LMD-GHOST, filtered by FFG (Buterin and others, "Combining GHOST and Casper", 2020, §4).
  */
 export function heaviestHead(choice: ForkChoice): BlockId {
   const tree = indexBlocks(choice)

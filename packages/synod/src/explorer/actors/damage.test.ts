@@ -95,14 +95,15 @@ describe('a damaged node', () => {
 
   test('loses its own messages, but gets one that was irrelevant before the damage', () => {
     // `dead` declares the messages that a search may drop: here, all of them until the recipient has been damaged.
-    const dead = (_message: string, _from: string, { read }: State): boolean => !read.includes('?')
+    const isDamaged = ({ read }: State): boolean => read.includes('?')
+    const dead = (_message: string, _from: string, state: State): boolean => !isDamaged(state)
 
     const heard = observe({ bounds: { damage }, dead }, ({ state }) =>
-      state.read.includes('?') ? state.heard.join() : '',
+      isDamaged(state) ? `heard [${state.heard.join()}]` : 'intact',
     )
 
-    // After the damage, a hears from b, but never from itself. A bare name stands for the states with nothing to show.
-    expect(heard).toEqual(['a ', 'a from b', 'b '])
+    // Both nodes have sent a message to a. After the damage, a may hear from b, but never from itself.
+    expect(heard).toEqual(['a heard []', 'a heard [from b]', 'a intact', 'b intact'])
   })
 
   test('must be one of the nodes', () => {

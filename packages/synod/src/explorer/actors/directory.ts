@@ -13,7 +13,14 @@ const none: readonly number[] = []
  *
  * One bit cannot say that the same message is in flight twice. For that, the envelope gets a _copy_: the same message
  * under another ID, and therefore with another bit. A third message needs a copy of the copy, so the IDs form a chain:
- * original → first copy → second copy.
+ * original → first copy → second copy. For example, the tables for a message with the ID 4 may be:
+ *
+ * ```text
+ *              ID   previousInChain   nextInChain   its bit is set if the message is in flight
+ * original      4   none               9            at least once
+ * first copy    9   4                 12            at least twice
+ * second copy  12   9                 -1            three times
+ * ```
  */
 export class Directory<Message> implements Envelopes {
   private readonly nodes: readonly NodeId[]

@@ -1,12 +1,12 @@
-import { AssertionFailed, notPromise, present, violationOf, type NodeId } from '../../core/index.ts'
-import { copy, encode } from '../encoding.ts'
-import type { Disk, ImageOf, LostRecords, NodeEvent, Outcome, Outgoing, Up } from './image.ts'
+import { AssertionFailed, notPromise, violationOf, type NodeId } from '../../core/index.ts'
+import { copy } from '../encoding.ts'
+import { DiskModel, diskOf, type DiskOf } from './disk-model.ts'
+import type { ImageOf, NodeEvent, Outcome, Outgoing, Up } from './image.ts'
 import { advanceToNextCombination, Recorder, type Choice } from './recorder.ts'
 import type { SituationNode } from './system-properties.ts'
 import type { DurableOf, EnvironmentOf, MessageOf, Participant, StateOf, System } from './system.ts'
 
 type OutcomeOf<P extends Participant> = Outcome<StateOf<P>, MessageOf<P>, DurableOf<P>>
-type DiskOf<P extends Participant> = Disk<StateOf<P>, DurableOf<P>>
 
 /** The name under which a failed assertion in a handler is reported. */
 export const failedAssertion = 'assertions'
@@ -19,20 +19,15 @@ export const failedAssertion = 'assertions'
  * One protocol instance serves all images. Each run assigns it a copy of the image's state and calls the handler, in an
  * environment that only records what the handler asks for.
  *
- * An image describes the disk with these fields:
- *
- * - `durable` is the state that a restart would rebuild from the synced records.
- * - `unsynced` lists the records that a crash may still lose, and `held` the messages that wait for their sync.
- * - `journal` and `beforeDamage` serve searches in which a disk is _damaged_, so that it loses even synced records.
- *   `journal` lists the synced records until then, and `beforeDamage` keeps the previous `durable` afterwards.
+ * Of an image's disk, `durable` is the state that a restart would rebuild from the synced records. `unsynced` lists the
+ * records that a crash may still lose, and `held` the messages that wait for their sync.
  */
 export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
   private readonly self: NodeId
   private readonly environment: Recorder<P>
   private readonly protocol: P
-  /** The protocol's state before any record is restored. */
-  private readonly blank: StateOf<P>
+  private readonly disks: DiskModel<P>
   /** How many times a handler has run. */
   runs = 0
 
@@ -44,17 +39,12 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     // `abilities`, so the compiler cannot verify that it has them all.
     const environment: EnvironmentOf<P> = this.environment
     this.protocol = system.make(environment as Env, self)
-    this.blank = copy(this.protocol.state)
+    this.disks = new DiskModel(this.protocol, system)
   }
 
   /** The image of a node before its first start. */
   neverStarted(): ImageOf<P> {
-    // `bootstrap` returns the records, if any, that are on the disk from the beginning.
-    const durable = this.restoreRecords(this.blank, this.system.bootstrap?.(this.protocol) ?? [])
-
-    // Only a node whose disk may be damaged keeps a journal of its records, from which `damaged` later omits some.
-    const mayBeDamaged = this.system.bounds?.damage?.node === this.self
-    return mayBeDamaged ? { phase: 'down', durable, journal: [] } : { phase: 'down', durable }
+    return { phase: 'down', ...this.disks.initial(this.self) }
   }
 
   /**
@@ -68,7 +58,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     if (image.phase === 'down') return []
     if (event.type === 'crash') return this.crashOutcomes(image)
     // With `damage`, the node goes down, loses records, and restarts, all in one event.
-    if (event.type === 'damage') return this.runAllChoices(this.bootedFrom(this.damaged(image, event)), event)
+    if (event.type === 'damage') return this.runAllChoices(this.bootedFrom(this.disks.damaged(image, event)), event)
     if (event.type === 'sync') return [this.checkStep(image, { ...this.synced(image), outputs: [] }, event)]
 
     // What remains is a delivery, a timeout or an input, each of which calls a handler.
@@ -90,60 +80,13 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /** The image after a sync, and the messages that were waiting for it. */
   private synced(image: Up<P>): { image: Up<P>; sends: readonly Outgoing<MessageOf<P>>[] } {
-    const disk = this.written(image, image.unsynced)
+    const disk = this.disks.written(image, image.unsynced)
     return { image: { ...image, ...disk, unsynced: [], held: [] }, sends: image.held }
   }
 
-  /** A disk writes in order, so any prefix of the unsynced records may survive. Equal results are listed once. */
   private crashOutcomes(image: Up<P>): OutcomeOf<P>[] {
-    const disks = new Map<string, DiskOf<P>>()
-    for (let count = 0; count <= image.unsynced.length; count++) {
-      const disk = this.written(image, image.unsynced.slice(0, count))
-      disks.set(encode(disk), disk)
-    }
-
-    return [...disks.values()].map((disk) => ({ image: { ...disk, phase: 'down' }, sends: [], outputs: [] }))
-  }
-
-  /** The disk after these records have become durable. */
-  private written(disk: DiskOf<P>, records: readonly DurableOf<P>[]): DiskOf<P> {
-    const after = { ...diskOf(disk), durable: this.restoreRecords(disk.durable, records) }
-    return disk.journal === undefined ? after : { ...after, journal: [...disk.journal, ...records] }
-  }
-
-  /**
-   * Returns the disk after it has lost records. The journal is split into three parts:
-   *
-   * ```text
-   * records before the gap | `count` lost records | `later` surviving records
-   * ```
-   *
-   * The state is rebuilt from the first and the last part. In between, `report` tells the protocol about the gap. The
-   * result has no journal, because a node is damaged only once.
-   */
-  private damaged(disk: DiskOf<P>, { count, later }: LostRecords): DiskOf<P> {
-    const { protocol } = this
-    const { report } = present(this.system.bounds?.damage, 'only `bounds.damage` allows a loss of records')
-    const journal = present(disk.journal, 'a node that may lose records keeps its journal')
-    const gapEnd = journal.length - later
-
-    const beforeGap = this.restoreRecords(this.neverStarted().durable, journal.slice(0, gapEnd - count))
-    protocol.state = copy(beforeGap)
-    // Here and below, `notPromise` throws if the protocol's code returns a promise, because it must be synchronous.
-    notPromise(report(protocol), 'the bound', 'damage.report')
-    const durable = this.restoreRecords(protocol.state, journal.slice(gapEnd))
-
-    return { durable, beforeDamage: disk.durable }
-  }
-
-  /** Returns the state that a restart would read after these records are added to the disk. */
-  private restoreRecords(durable: StateOf<P>, records: readonly DurableOf<P>[]): StateOf<P> {
-    if (records.length === 0) return durable
-
-    const { protocol } = this
-    protocol.state = copy(durable)
-    for (const record of records) notPromise(protocol.restore(copy(record)), 'the handler', 'restore')
-    return copy(protocol.state)
+    const disks = this.disks.afterCrash(image, image.unsynced)
+    return disks.map((disk) => ({ image: { ...disk, phase: 'down' }, sends: [], outputs: [] }))
   }
 
   /**
@@ -199,6 +142,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return outcome
   }
 
+  /** A handler must be synchronous, so `notPromise` throws if it returns a promise. */
   private callHandler(event: NodeEvent<MessageOf<P>>): void {
     const { protocol } = this
     switch (event.type) {
@@ -230,9 +174,4 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     const failure = { phase: 'failed', property, text: `${this.self}: ${text}` } as const
     return { image: { ...diskOf(image), ...failure }, sends: [], outputs: [] }
   }
-}
-
-/** The part of an image that survives a crash. */
-function diskOf<State, Durable>({ durable, journal, beforeDamage }: Disk<State, Durable>): Disk<State, Durable> {
-  return { durable, journal, beforeDamage }
 }

@@ -16,6 +16,9 @@ import type { Transition, Transitions } from './transitions.ts'
  *
  * For each component, this class caches a _mask_: a bit set of the envelopes that are irrelevant to it. The search
  * keeps discovering new envelopes, so masks are extended on demand.
+ *
+ * For example, a node moves from a component with the mask 0b0001 to one with 0b0101. Envelope 2 has then become
+ * irrelevant, and `drop` clears its bit in the state. If it is sent again later, `has` tells the caller not to add it.
  */
 export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>

@@ -4,7 +4,8 @@ import { checkPropertyCount, type Property } from '../space.ts'
 import { NamesMatter, type Names } from './names.ts'
 import { failedAssertion } from './handler-runner.ts'
 import { SituationCache } from './situation-cache.ts'
-import type { Situation, SituationNode, SystemProperty } from './system-properties.ts'
+import { SituationDecoder } from './situation-decoder.ts'
+import type { SystemProperty } from './system-properties.ts'
 import type { Envelope, EnvironmentOf, MessageOf, Participant, StateOf, System } from './system.ts'
 import type { Transitions } from './transitions.ts'
 
@@ -42,14 +43,12 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
    */
   private readonly builtInNames: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
-  private readonly histories: Interner<History>
+  private readonly decoder: SituationDecoder<P, Env, History>
   private readonly situationCache: SituationCache
   /** For each history, the properties that it decides. */
   private readonly decidedByHistory: number[] = []
   /** The index of the history's ID in a state. The IDs before it belong to the nodes. */
   private readonly historySlot: number
-  /** The history of every state in a system that records none, or has recorded nothing yet. */
-  private readonly initialHistory: History
   /** The properties that read the messages in flight. */
   private readonly networkMask: number
   /** The properties that read only the history. */
@@ -58,8 +57,6 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly situationMask: number
   /** Undefined, for the original names, followed by every renaming. */
   private readonly originalAndRenamings: readonly (Names | undefined)[]
-  /** Caches the renamed node views, by renaming and component. */
-  private readonly views: SituationNode<StateOf<P>>[][] = []
 
   constructor(
     system: System<P, Env, History>,
@@ -75,10 +72,9 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
     this.transitions = transitions
     this.originalAndRenamings = [undefined, ...transitions.renamings]
-    this.histories = histories
+    this.decoder = new SituationDecoder(system, transitions, histories)
     this.historySlot = system.nodes.length
     this.situationCache = new SituationCache(system.nodes.length, (state, open) => this.evaluateSituation(state, open))
-    this.initialHistory = system.history?.initial as History
 
     const maskOfPropertiesWith = (key: string): number =>
       this.userProperties.reduce((all, property, i) => (key in property ? all | this.bit(i) : all), 0)
@@ -118,7 +114,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     const userProperty = this.userProperties[property - this.builtInNames.length]
     if (userProperty === undefined) return this.findFailedNode(state)?.text ?? ''
 
-    const { history, nodes } = this.decoded(state)
+    const { history, nodes } = this.decoder.situation(state)
     if ('brokenHistory' in userProperty) return userProperty.brokenHistory(history) ?? ''
     return 'broken' in userProperty ? (userProperty.broken({ history, nodes }) ?? '') : userProperty.name
   }
@@ -145,14 +141,14 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private checkHistory(historyId: number): number {
     return this.decideEach(this.historyMask, (property, renaming) => {
       if (!('brokenHistory' in property)) return false
-      const history = this.history(historyId, renaming)
+      const history = this.decoder.history(historyId, renaming)
       return violationOf(property.brokenHistory(history), 'the property', property.name) !== undefined
     })
   }
 
   /** Returns the properties among `open` that the state's situation decides. */
   private evaluateSituation(state: Int32Array, open: number): number {
-    const situations = this.originalAndRenamings.map((renaming) => this.decoded(state, renaming))
+    const situations = this.originalAndRenamings.map((renaming) => this.decoder.situation(state, renaming))
     return this.decideEach(open, (property, renaming) => {
       const index = this.originalAndRenamings.indexOf(renaming)
       const decoded = present(situations[index], 'the state must be decoded for every renaming')
@@ -189,32 +185,6 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
       if (node.phase === 'failed') return node
     }
     return undefined
-  }
-
-  /** Turns a state's IDs into the values that properties read, and applies the renaming if there is one. */
-  private decoded(state: Int32Array, renaming?: Names): Situation<StateOf<P>, History> {
-    const { historySlot } = this
-    const nodes: SituationNode<StateOf<P>>[] = []
-    for (let slot = 0; slot < historySlot; slot++) {
-      const renamedSlot = renaming?.slot(slot) ?? slot
-      nodes[renamedSlot] = this.view(state[slot] ?? 0, renaming)
-    }
-    return { nodes, history: this.history(state[historySlot] ?? 0, renaming) }
-  }
-
-  private view(component: number, renaming: Names | undefined): SituationNode<StateOf<P>> {
-    if (renaming === undefined) return this.transitions.view(component)
-
-    const renamingIndex = this.transitions.renamings.indexOf(renaming)
-    this.views[renamingIndex] ??= []
-    const views = this.views[renamingIndex]
-    views[component] ??= renaming.rename(this.transitions.view(component))
-    return views[component]
-  }
-
-  private history(id: number, renaming?: Names): History {
-    const history = this.histories.size === 0 ? this.initialHistory : this.histories.value(id)
-    return renaming === undefined ? history : renaming.rename(history)
   }
 
   /** Returns the bit of the user's property with this index. */

@@ -4,13 +4,12 @@ import { encode } from '../encoding.ts'
 import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
 import { Pool } from '../pool.ts'
-import { permutations } from '../symmetry.ts'
 import { Budget, type Counter } from './budget.ts'
 import { Directory } from './directory.ts'
-import { HandlerRunner } from './handler-runner.ts'
-import type { ImageOf, NodeEvent, Outcome } from './image.ts'
+import type { ImageOf, NodeEvent } from './image.ts'
 import { listLocalEvents, type LimitedEvent } from './local-events.ts'
-import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
+import { underAllRenamings, type Names } from './names.ts'
+import { NodeRunners } from './node-runners.ts'
 import type { SituationNode } from './system-properties.ts'
 import type { EnvironmentOf, MessageOf, Output, Participant, StateOf, System } from './system.ts'
 
@@ -84,7 +83,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** For symmetry reduction, every permutation of the node names except the identity. Otherwise empty. */
   readonly renamings: readonly Names[]
   private readonly system: System<P, Env, History>
-  private readonly runners: readonly HandlerRunner<P, Env, History>[]
+  private readonly runners: NodeRunners<P, Env, History>
   private readonly components = new Interner<NodeInState<P>>()
   /** Lets equal parts of different images share their memory. */
   private readonly images = new Pool()
@@ -108,15 +107,13 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     this.budget = new Budget(system.bounds ?? {})
     this.envelopes = new Directory(system.nodes)
 
-    // The first permutation is the identity.
-    const orders = system.symmetric === true ? permutations(system.nodes.length).slice(1) : []
-    this.renamings = orders.map((order) => new Names(system.nodes, order, system.sets ?? []))
-    this.runners = system.nodes.map((self) => new HandlerRunner(system, self))
+    this.runners = new NodeRunners(system)
+    this.renamings = this.runners.renamings
   }
 
   /** The number of handler runs so far, on all nodes. */
   get runs(): number {
-    return this.runners.reduce((sum, { runs }) => sum + runs, 0)
+    return this.runners.runs
   }
 
   /** The number of components so far. */
@@ -136,16 +133,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   /** The component of a node before its first start. */
   neverStarted(slot: number): number {
-    const image = this.runner(slot).neverStarted()
-
-    // Symmetry reduction requires that all nodes begin alike, apart from their names.
-    for (const names of this.renamings) {
-      const otherImage = this.runner(names.slot(slot)).neverStarted()
-      if (encode(names.image(image)) !== encode(otherImage))
-        throw new NamesMatter(`symmetry cannot be used: ${this.nodeAt(slot)}'s initial state depends on node names`)
-    }
-
-    return this.component(slot, image)
+    return this.component(slot, this.runners.neverStarted(slot))
   }
 
   /** Returns the node as properties see it. */
@@ -155,7 +143,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   private createView(component: number): SituationNode<StateOf<P>> {
     const { slot, image } = this.components.value(component)
-    return this.runner(slot).view(image)
+    return this.runners.view(slot, image)
   }
 
   /**
@@ -221,8 +209,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private run(component: number, key: number, event: NodeEvent<MessageOf<P>>): readonly Transition[] {
     const { slot, image } = this.components.value(component)
     const { byzantine = {} } = this.system
-    const outcomes = this.runner(slot).outcomes(image, event)
-    this.checkSymmetry(slot, image, event, outcomes)
+    const outcomes = this.runners.outcomes(slot, image, event)
 
     const transitions = outcomes.map(({ image: nextImage, sends: allSends, outputs }): Transition => {
       // Messages to a Byzantine node are dropped. It runs no protocol, so what it sends does not depend on them.
@@ -246,25 +233,6 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return transitions
   }
 
-  /**
-   * Symmetry reduction never visits the renamed versions of a state, on the assumption that they behave alike. This
-   * checks the assumption: the renamed node must handle the renamed event with the renamed outcomes.
-   */
-  private checkSymmetry(
-    slot: number,
-    image: ImageOf<P>,
-    event: NodeEvent<MessageOf<P>>,
-    outcomes: readonly Outcome<unknown, unknown, unknown>[],
-  ): void {
-    for (const names of this.renamings) {
-      const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.rename(event))
-      if (outcomesText(renamedOutcomes) === outcomesText(outcomes, names)) continue
-      throw new NamesMatter(
-        `symmetry cannot be used: ${this.nodeAt(slot)}'s handling of ${encode(event)} depends on node names. If a field holds a sorted list of nodes, add it to \`sets\`.`,
-      )
-    }
-  }
-
   /** Asks the user's bound, and throws if its result is a promise or depends on the names of the nodes. */
   private isWithinBounds(state: StateOf<P>): boolean {
     const within = this.system.bounds?.within
@@ -284,12 +252,6 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
       isCrash: event.type === 'crash' || event.type === 'damage',
       transitions: undefined,
     }))
-  }
-
-  private runner(slot: number): HandlerRunner<P, Env, History> {
-    const runner = this.runners[slot]
-    if (runner === undefined) throw new RangeError(`there is no node ${slot}`)
-    return runner
   }
 
   nodeAt(slot: number): NodeId {
