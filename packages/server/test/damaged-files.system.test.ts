@@ -1,7 +1,8 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { checkContents, inspectDirectory } from '../src/cli/doctor/directory.ts'
+import { checkContents } from '../src/cli/doctor/directory.ts'
+import { inspectDirectory } from '../src/cli/doctor/inspect-directory.ts'
 import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 

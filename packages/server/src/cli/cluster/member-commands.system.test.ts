@@ -8,6 +8,11 @@ import type { Ended } from '../../../test/fixtures/processes.ts'
 //
 // `runHere` runs a `synod` command in this process. `synod` starts a process, and `said` waits until its output matches.
 
+/** The command that the output of `member add` tells the user to run. */
+function printedCommand({ stdout }: Ended): string {
+  return /\n {2}(npx synod start .*)\n/.exec(stdout)?.[1] ?? ''
+}
+
 /** Runs a command that `synod` printed, as a shell reads it. */
 function runPrinted(command: string, ...more: readonly string[]): Running {
   const program = `exec '${process.execPath}' '${main}'`
@@ -20,6 +25,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
   using folder = temporaryFolder()
   const port = await freePorts(5)
   const url = (offset: number): string => `http://127.0.0.1:${port + offset}`
+  // The printed command picks the port after the peer port for clients.
   const urls = { m1Client: url(0), m1Peer: url(1), unused: url(2), m2Peer: url(3), m2Client: url(4) }
   const first = synod([
     'start',
@@ -96,13 +102,10 @@ test('a member is added with the printed command, promoted, made leader, and exi
     code: 1,
     stderr: expect.stringMatching(/removed from the cluster, and member [0-9a-f]{16} was added at .* since: move the/),
   })
+
+  // m1 still serves the key that was written at the beginning.
   await repeatUntilOutput(/hello/, 'get', 'greeting')
 })
-
-/** The command that the output tells the user to run. */
-function printedCommand({ stdout }: Ended): string {
-  return /\n {2}(npx synod start .*)\n/.exec(stdout)?.[1] ?? ''
-}
 
 test('the start command is printed before the member votes, even with --strict-add', async () => {
   using folder = temporaryFolder()

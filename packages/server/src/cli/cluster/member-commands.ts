@@ -7,6 +7,7 @@
 import { exitCodes } from '../../base/exit.ts'
 import { rpc } from '../../proto/codec.ts'
 import { parseAddresses } from '../../config/addresses.ts'
+import type { Member } from '../../proto/message-types.ts'
 import { withClient, type ClientOptions } from '../client.ts'
 import { hexadecimal } from '../../base/identity.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
@@ -18,54 +19,61 @@ import {
   unknownChangeAdvice,
 } from './members/membership-requests.ts'
 
-export async function memberRemove(member: string, options: ClientOptions): Promise<number> {
-  return runMemberCommand(member, options, 'MemberRemove', 'is removed. If it is running, its process will exit')
+/** What the user is told if the outcome of a change is unknown, as after a timeout. */
+const changeOptions = { unknown: unknownChangeAdvice }
+
+interface ChangedMember {
+  readonly member: Member
+  /** The member list after the change. */
+  readonly members: readonly Member[]
 }
 
-export async function memberPromote(member: string, options: ClientOptions): Promise<number> {
-  return runMemberCommand(member, options, 'MemberPromote', 'is a voter')
+export async function memberRemove(idOrName: string, options: ClientOptions): Promise<number> {
+  const changed = await changeMembership('MemberRemove', idOrName, options)
+  return printChange(changed, 'is removed. If it is running, its process will exit', options)
+}
+
+export async function memberPromote(idOrName: string, options: ClientOptions): Promise<number> {
+  const changed = await changeMembership('MemberPromote', idOrName, options)
+  return printChange(changed, 'is a voter', options)
 }
 
 export interface MemberUpdateOptions extends ClientOptions {
   readonly peerUrls: string
 }
 
-export async function memberUpdate(member: string, options: MemberUpdateOptions): Promise<number> {
+export async function memberUpdate(idOrName: string, options: MemberUpdateOptions): Promise<number> {
   const peerUrls = parseAddresses(options.peerUrls, '--peer-urls').map(({ url }) => url)
-  const confirmation = `now has the peer URLs ${peerUrls.join(', ')}`
-  return runMemberCommand(member, options, 'MemberUpdate', confirmation, peerUrls)
+  const changed = await withClient(options, async (client) => {
+    const { members: before } = await askConfirmedMembers(client)
+    const member = findMember(idOrName, before)
+    // Even with PBFT, an update needs no consent from a quorum, because each member changes its own addresses.
+    const call = rpc('/etcdserverpb.Cluster/MemberUpdate', { id: member.id, peerUrls })
+    const { members } = await client.change(...call, changeOptions)
+    return { member, members }
+  })
+  return printChange(changed, `now has the peer URLs ${peerUrls.join(', ')}`, options)
 }
 
-/**
- * The common part of `remove`, `promote` and `update`: finds the member, sends the request, and prints the result as
- * "member ID (NAME) `confirmation`". `peerUrls` is only for an update.
- */
-async function runMemberCommand(
+async function changeMembership(
+  method: 'MemberRemove' | 'MemberPromote',
   idOrName: string,
   options: ClientOptions,
-  method: 'MemberRemove' | 'MemberPromote' | 'MemberUpdate',
-  confirmation: string,
-  peerUrls?: readonly string[],
-): Promise<number> {
-  const { member, members } = await withClient(options, async (client) => {
+): Promise<ChangedMember> {
+  return withClient(options, async (client) => {
     const { members: before } = await askConfirmedMembers(client)
-    const found = findMember(idOrName, before)
-    const request = { id: found.id, peerUrls }
-    const call = rpc(`/etcdserverpb.Cluster/${method}`, request)
-    const changeOptions = { unknown: unknownChangeAdvice }
+    const member = findMember(idOrName, before)
+    const call = rpc(`/etcdserverpb.Cluster/${method}`, { id: member.id })
 
-    // With PBFT, a quorum must consent to a membership change, which `sendMembershipChange` arranges. An update needs
-    // no consent, because each member changes its own addresses.
-    if (method === 'MemberUpdate') {
-      const updated = await client.change(...call, changeOptions)
-      return { member: found, ...updated }
-    }
-
+    // With PBFT, a quorum must consent to a membership change, which `sendMembershipChange` arranges.
     const engine = await askEngine(client)
-    const response = await sendMembershipChange(client, { engine, members: before }, ...call, changeOptions)
-    return { member: found, ...response }
+    const { members } = await sendMembershipChange(client, { engine, members: before }, ...call, changeOptions)
+    return { member, members }
   })
+}
 
+/** Prints "member ID (NAME) `confirmation`", or JSON, and returns the exit code. */
+function printChange({ member, members }: ChangedMember, confirmation: string, options: ClientOptions): number {
   if (options.json === true) printJson({ member: hexadecimal(member.id), members: members.map(memberJson) })
   else printLine(`member ${idWithName(member)} ${confirmation}`)
   return exitCodes.ok

@@ -10,6 +10,35 @@ import { startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 //
 // `startCluster` starts `synod cluster dev`, and `runHere` runs a `synod` command in this process.
 
+/**
+ * Checks that the audit of these data directories names only m2, and proves it with two messages that m2 has signed.
+ * Exit code 1 means that the audit has found a Byzantine member.
+ */
+async function expectAuditToConvictM2(directories: readonly string[], idOfM2: string | undefined): Promise<void> {
+  const text = await runHere(['audit', ...directories])
+  expect(text).toMatchObject({ code: 1, stderr: '' })
+  // The proof is two messages with the same kind, sequence number and view, but with different digests.
+  const firstMessage = String.raw`(?<first>(?<place>.+ for sequence number \d+ in view \d+): \w+)`
+  const secondMessage = String.raw`(?<second>\k<place>: \w+)`
+  const proof = new RegExp(`^m2 has signed both:\n  ${firstMessage}\n  ${secondMessage}\n$`)
+  expect(text.stdout).toMatch(proof)
+  const { first, second } = proof.exec(text.stdout)?.groups ?? {}
+  expect(first).not.toBe(second)
+
+  const json = await runHere(['audit', '--json', ...directories])
+  expect(json).toMatchObject({ code: 1, stderr: '' })
+  // A signature is 96 bytes in base64.
+  const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
+  const signed = [first, second].map((message) => ({ message, signature }))
+  expect(JSON.parse(json.stdout)).toMatchObject({ liars: [{ member: 'm2', id: idOfM2, signed }] })
+}
+
+/** Finds a member's ID in the output of `member list`, by its peer port. */
+function idAtPeerPort(memberList: string, peerPort: number): string | undefined {
+  const [, id] = new RegExp(`([\\da-f]{8,}).*:${peerPort}\\b`).exec(memberList) ?? []
+  return id?.padStart(16, '0')
+}
+
 test('an adversary is announced, the others keep serving puts, and an audit identifies it', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(8)
@@ -53,25 +82,7 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   cluster.signal('SIGINT')
   expect(await cluster.ended()).toMatchObject({ code: 0 })
 
-  // The audit names only m2. Its exit code 1 means that it has found a Byzantine member.
-  const text = await runHere(['audit', ...directories])
-  expect(text).toMatchObject({ code: 1, stderr: '' })
-  // The proof is two messages with the same kind, sequence number and view, but with different digests.
-  const firstMessage = String.raw`(?<first>(?<place>.+ for sequence number \d+ in view \d+): \w+)`
-  const secondMessage = String.raw`(?<second>\k<place>: \w+)`
-  const proof = new RegExp(`^m2 has signed both:\n  ${firstMessage}\n  ${secondMessage}\n$`)
-  expect(text.stdout).toMatch(proof)
-  const { first, second } = proof.exec(text.stdout)?.groups ?? {}
-  expect(first).not.toBe(second)
-
-  const json = await runHere(['audit', '--json', ...directories])
-  expect(json).toMatchObject({ code: 1, stderr: '' })
-  // A signature is 96 bytes in base64.
-  const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
-  // Find m2's ID in the member list by its peer port. Its name may be missing there, because a Byzantine first primary
-  // never gets to publish it.
+  // m2's name may be missing from the member list, because a Byzantine first primary never gets to publish it.
   const peerPortOfM2 = clientPortOf(2) + 1
-  const [, id] = new RegExp(`([\\da-f]{8,}).*:${peerPortOfM2}\\b`).exec(members) ?? []
-  const signed = [first, second].map((message) => ({ message, signature }))
-  expect(JSON.parse(json.stdout)).toMatchObject({ liars: [{ member: 'm2', id: id?.padStart(16, '0'), signed }] })
+  await expectAuditToConvictM2(directories, idAtPeerPort(members, peerPortOfM2))
 })

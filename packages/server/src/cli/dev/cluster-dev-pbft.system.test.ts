@@ -74,12 +74,25 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   // The audit searches journals for contradictory signed messages. It finds the public keys beside the directories.
   expect(await runHere(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
 
-  // It exits with code 2 if the keys or the path are wrong. Code 1 would tell a script that a member is Byzantine.
+  await expectAuditToRefuseWrongInput(path)
+})
+
+/**
+ * Checks that the audit exits with code 2 if the keys or the path are wrong. Code 1 would tell a script that a member
+ * is Byzantine. `path` is the directory of a stopped cluster, whose keys this destroys.
+ */
+async function expectAuditToRefuseWrongInput(path: string): Promise<void> {
+  const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
+
+  // The list of public keys has only a key that no member has used.
   const foreign = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
-  const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('no signature in these journals matches'))
+
+  // The path is the cluster's directory, and not a member's.
   expect(await runHere(['audit', path])).toMatchObject(refused('is not a member’s data directory'))
+
+  // There are no keys at all.
   rmSync(`${path}/certificates`, { recursive: true })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
-})
+}

@@ -10,6 +10,23 @@ import { startMemberProcess } from '../../../test/fixtures/start/member-process.
 // `runHere` runs a `synod` command in this process, and `run` in a process of its own. `synod` starts a process, and
 // `said` waits until its output matches. `startMemberProcess` starts a separate cluster of one.
 
+async function expectSecondCtrlCToStopAtOnce(supervisor: Running): Promise<void> {
+  // Freeze a member, so that the graceful stop has to wait for it.
+  const [, frozenPid] = await supervisor.said(/pid (\d+)/)
+  process.kill(Number(frozenPid), 'SIGSTOP')
+  supervisor.signal('SIGINT')
+  await supervisor.said(/stopping/)
+
+  // npm forwards the signal that the terminal has already sent. Such an immediate repetition must not count.
+  supervisor.signal('SIGINT')
+  await sleep(500)
+  expect(supervisor.child.exitCode).toBeNull()
+
+  // A later signal does count, and ends the supervisor at once.
+  supervisor.signal('SIGINT')
+  expect((await supervisor.ended()).code).toBe(1)
+}
+
 describe('cluster dev', () => {
   async function startCluster(path: string, port: number): Promise<Running> {
     const cluster = synod(['cluster', 'dev', '--base-port', String(port), '--data-dir', path])
@@ -32,23 +49,13 @@ describe('cluster dev', () => {
     await cluster.said(/was killed by SIGKILL: the others continue/)
     expect((await runHere(['put', 'b', '2', '--endpoints', endpoints])).code).toBe(0)
 
+    // Ctrl-C stops the cluster gracefully, and a restart finds the data.
     cluster.signal('SIGINT')
     expect((await cluster.ended()).code).toBe(0)
-
     const again = await startCluster(folder.path, port)
     expect((await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', endpoints])).stdout).toBe('a\nb\n')
-    // Freeze a member, so that the graceful stop has to wait for it.
-    const [, frozenPid] = await again.said(/pid (\d+)/)
-    process.kill(Number(frozenPid), 'SIGSTOP')
-    again.signal('SIGINT')
-    await again.said(/stopping/)
-    // npm forwards the signal that the terminal has already sent, which must not count as a second one.
-    again.signal('SIGINT')
-    await sleep(500)
-    expect(again.child.exitCode).toBeNull()
-    // A later signal does count, and ends the supervisor at once.
-    again.signal('SIGINT')
-    expect((await again.ended()).code).toBe(1)
+
+    await expectSecondCtrlCToStopAtOnce(again)
     // The members outlive the supervisor briefly. Wait until the first one has released its port.
     while (!(await isFree(port))) await sleep(20)
   })

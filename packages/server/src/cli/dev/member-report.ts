@@ -15,13 +15,12 @@ export interface MemberReport {
   /** 0 if the member names no leader. */
   readonly leader: bigint
   /**
-   * True if the member is known to serve clients even if `leader` is 0. A member that names a leader may leave this
-   * false. There are two such cases:
+   * Whether the member serves clients, whatever `leader` says. A member may serve without naming a leader in two cases:
    *
    * - With PBFT, a member that alone wants a new leader names none, but the others still process its requests.
    * - If the report comes from a follower's metrics, those say that it has a leader, but not which one.
    */
-  readonly serves: boolean
+  readonly isKnownToServe: boolean
 }
 
 /** Undefined if the cluster does not use TLS. */
@@ -38,8 +37,8 @@ export async function reportOf(address: Address, tls: ClientTlsFiles): Promise<M
   const client = new Client({ endpoints: address.url, commandTimeout: `${timeoutMs}ms`, ...tls })
   try {
     const status = await client.askOne(address, ...rpc('/etcdserverpb.Maintenance/Status'))
-    const servesWithoutPrimary = isServedAlone(status)
-    return { id: status.header.memberId, term: status.raftTerm, leader: status.leader, serves: servesWithoutPrimary }
+    const { header, raftTerm, leader } = status
+    return { id: header.memberId, term: raftTerm, leader, isKnownToServe: isServedAlone(status) }
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error
     if (!loginRequiredError.test(error.message)) return undefined
@@ -57,7 +56,7 @@ export async function reportOf(address: Address, tls: ClientTlsFiles): Promise<M
  * report does neither.
  */
 export function servesClients(report: MemberReport | undefined, leader: bigint): boolean {
-  return report !== undefined && (report.leader === leader || report.serves)
+  return report !== undefined && (report.leader === leader || report.isKnownToServe)
 }
 
 /** The leader named by the member with the highest term. Undefined if none names a leader. */
@@ -91,5 +90,5 @@ function reportFromMetrics(metrics: string): MemberReport | undefined {
   // The metrics say whether this member leads, but not who else does.
   const leader = /^etcd_server_is_leader 1$/m.test(metrics) ? id : 0n
   const hasLeader = /^etcd_server_has_leader 1$/m.test(metrics)
-  return { id, term: Number(term), leader, serves: hasLeader }
+  return { id, term: Number(term), leader, isKnownToServe: hasLeader }
 }

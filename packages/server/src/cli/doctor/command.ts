@@ -6,7 +6,7 @@ import { printJson, printLine } from '../../terminal/output.ts'
 import { checkCertificates, checkKey } from './certificates.ts'
 import { checkCluster } from './cluster/check-cluster.ts'
 import { readEtcdDeployment } from './etcd/read-deployment.ts'
-import { checkEtcdSettings } from './etcd/settings.ts'
+import { checkEtcdSettings, type CheckedSettings } from './etcd/settings.ts'
 import type { Finding } from './finding.ts'
 import { checkMachine } from './machine.ts'
 
@@ -37,16 +37,11 @@ export async function doctor(
   asked: Asked,
   readConfigFile: (command: Command) => Promise<void>,
 ): Promise<number> {
-  // The member's settings are normally this command's own flags. With --etcd, they are instead read from the file that
-  // starts etcd, and are undefined if that does not work.
   const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
-  const findings: Finding[] = []
-  let memberOptions: StartOptions | undefined = options
-  if (etcd !== undefined) {
-    const checked = await checkEtcdSettings(etcd.file, etcd, readConfigFile)
-    findings.push(...checked.findings)
-    memberOptions = checked.options
-  }
+  // The member's settings are normally this command's own flags, which need no check yet. With --etcd, they are instead
+  // read from the file that starts etcd, and are undefined if that does not work.
+  const { findings, options: memberOptions }: CheckedSettings =
+    etcd === undefined ? { findings: [], options } : await checkEtcdSettings(etcd.file, etcd, readConfigFile)
 
   const wantsMachineChecks = asked.machine || etcd !== undefined
   if (wantsMachineChecks && memberOptions !== undefined) findings.push(...(await checkMachine(memberOptions, etcd)))

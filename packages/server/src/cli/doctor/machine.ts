@@ -1,5 +1,5 @@
 import type { Logger } from 'synod/internal/core'
-import { findForeignData } from 'synod/internal/runtime'
+import { findForeignData, type ForeignData } from 'synod/internal/runtime'
 import { foreignDataError } from '../../snapshots/foreign-directory.ts'
 import { capacityText } from '../cluster/capacity.ts'
 import { openCredentials } from '../../tls/open.ts'
@@ -11,8 +11,9 @@ import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { memoryHere, quotaOf } from '../../base/memory.ts'
 import { checkPeerRevocation } from './certificates.ts'
-import { checkContents, checkPermissions, inspectDirectory } from './directory.ts'
-import type { DataDirectory } from './directory.ts'
+import { checkContents, checkPermissions } from './directory.ts'
+import { inspectDirectory } from './inspect-directory.ts'
+import type { DataDirectory } from './inspect-directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
 import { checkEtcdData, checkV2Keys } from './etcd/data.ts'
 import type { EtcdDeployment } from './etcd/deployment.ts'
@@ -58,17 +59,8 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
   // imported, so check whether that can work. Any other foreign data would keep the member from starting.
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
-  if (isImport) {
-    findings.push(
-      ...estimateImport(foreign.path, options.quotaBackendBytes, memory),
-      ...checkV2Keys(foreign.path, options),
-      ...checkEtcdData(foreign, config, options),
-    )
-  } else if (foreign !== undefined) {
-    // Reuse the error with which `synod start` would refuse. Its first line is the problem, and the rest is advice.
-    const [found = '', ...steps] = foreignDataError(config.directory, foreign, options).message.split('\n')
-    return [...findings, problem('directory', found, steps.join('\n'))]
-  }
+  if (isImport) findings.push(...checkImport(foreign, config, options, memory))
+  else if (foreign !== undefined) return [...findings, foreignDataProblem(foreign, config, options)]
 
   let directory: DataDirectory
   try {
@@ -102,6 +94,26 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     ...(await checkPorts(config, memberPid, replacesEtcd)),
     checkClock(clocksAtStart),
   ]
+}
+
+/** Checks whether etcd's data fits and can be imported, and says how to import it. */
+function checkImport(
+  data: ForeignData,
+  config: ServerConfig,
+  options: StartOptions,
+  memory: ReturnType<typeof memoryHere>,
+): Finding[] {
+  return [
+    ...estimateImport(data.path, options.quotaBackendBytes, memory),
+    ...checkV2Keys(data.path, options),
+    ...checkEtcdData(data, config, options),
+  ]
+}
+
+/** Reuses the error with which `synod start` would refuse. Its first line is the problem, and the rest is advice. */
+function foreignDataProblem(data: ForeignData, config: ServerConfig, options: StartOptions): Finding {
+  const [found = '', ...steps] = foreignDataError(config.directory, data, options).message.split('\n')
+  return problem('directory', found, steps.join('\n'))
 }
 
 /** A member that replaces etcd inherits the memory limit of etcd's unit or container. */

@@ -1,14 +1,15 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isError } from 'synod/internal/core'
-import { engines, neverStarted, type Engine } from 'synod/internal/assembly'
+import { engines } from 'synod/internal/assembly'
 import { defaultEngine, isEngineName } from 'synod/internal/assembly/names'
 import type { Scan } from 'synod/internal/journal'
-import { Directory, NothingToSalvage, salvageMember, scanJournal, type Salvaged } from 'synod/internal/member'
-import { nativeChecksum as checksum, nativeDigest, ReadOnlyDisk } from 'synod/internal/runtime'
+import { Directory, scanJournal } from 'synod/internal/member'
+import { nativeChecksum as checksum, ReadOnlyDisk } from 'synod/internal/runtime'
 import { messageOf } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
 import { ok, problem, unknown, warning, type Finding } from './finding.ts'
+import { verifyLog } from './verify-log.ts'
 
 // A member stores its log in the files of a "journal", and older entries in a snapshot. The advice depends on the
 // damage: peers can repair missing records, but a member whose files cannot be read at all must be replaced.
@@ -29,11 +30,7 @@ export async function checkStoredData(
   engineName: string,
 ): Promise<Finding[]> {
   const names = readdirSync(path)
-  const segments = names.filter((name) => /^journal-\d+$/.test(name))
-  // A running member may just have removed a file.
-  const sizes = segments.map((name) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0)
-  const totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
-  const summary = `${segments.length} ${segments.length === 1 ? 'file' : 'files'}, ${size(totalBytes)}`
+  const summary = summarizeJournal(path, names)
   if (owner !== undefined)
     return [unknown('journal', `${summary}; not verified, because a running member is writing to it`)]
 
@@ -61,34 +58,13 @@ export async function checkStoredData(
   }
 }
 
-/**
- * Verifies the checksums of the log and its snapshot. It borrows `salvageMember`, the code that rescues data from a
- * stopped member, because that reads everything and lists what is damaged. In the result, a `snapshotIndex` of 0 means
- * that there is no snapshot.
- */
-async function verifyLog(
-  disk: ReadOnlyDisk,
-  { codec, create }: Engine,
-  names: readonly string[],
-): Promise<Pick<Salvaged, 'damage' | 'snapshotIndex'>> {
-  // The snapshot is read only for its checksums, so its contents are discarded.
-  const sink = { write: (): void => undefined, finish: (): void => undefined }
-  // An application that keeps its state in SQLite has a database instead of a snapshot. The database is not opened
-  // here. We claim that it holds all entries, so that the absence of a snapshot does not count as damage.
-  const database = names.includes('state.sqlite') ? { index: Infinity } : undefined
-  // The protocol is created only to interpret the journal's records. It never runs, so it gets placeholder parts.
-  const parts = neverStarted({ digest: nativeDigest })
-
-  const outcome = await new Promise<Salvaged | Error>((done) =>
-    salvageMember(
-      { disk, checksum, codec, stored: database, install: () => sink, engine: (env) => create(env, parts) },
-      done,
-    ),
-  )
-
-  if (outcome instanceof NothingToSalvage) return { damage: outcome.damage, snapshotIndex: 0 }
-  if (isError(outcome)) throw outcome
-  return { damage: outcome.damage, snapshotIndex: database === undefined ? outcome.snapshotIndex : 0 }
+/** The number and total size of the journal's files, such as "2 files, 128.0 MiB". */
+function summarizeJournal(path: string, names: readonly string[]): string {
+  const segments = names.filter((name) => /^journal-\d+$/.test(name))
+  // A running member may just have removed a file.
+  const sizes = segments.map((name) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0)
+  const totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
+  return `${segments.length} ${segments.length === 1 ? 'file' : 'files'}, ${size(totalBytes)}`
 }
 
 /** Reports damage to the small files that hold the peers' addresses and count the member's starts ("openings"). */

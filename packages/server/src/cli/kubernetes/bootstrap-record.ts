@@ -23,12 +23,11 @@ import type { Pod } from './pod.ts'
 // - `restore`: the ID of the cluster that the last restore has created. `restore-revision` and `restore-bump` are the
 //   other two fields of that `Restore`.
 //
-// Older Synod releases wrote the record in another format, which must still work. There, steps 1 and 2 are reversed:
+// For example, after pods 0 and 2 of three have created a cluster, the record reads:
 //
-// 1. A pod writes `token`, and `size` instead of `members`. The first `size` pods are the initial members.
-// 2. Each of those registers its volume, under the pod's name instead of `volume-N`.
+//     { "volume-0": UUID, "volume-2": UUID, "size": "0", "members": "0,2", "token": UUID, "cluster": ID }
 //
-// The current format sets `size` to 0, so that a pod of an older release never considers itself an initial member.
+// `size` belongs to an older format, which `olderFormatRegistration` describes.
 
 /** A restore that `synod kubernetes restore` has committed. */
 export interface Restore {
@@ -113,8 +112,13 @@ function registrationEntries(entries: ConfigMapData, pod: Pod, replicas: number,
 }
 
 /**
- * In the older format, an initial member registers its volume after the members are chosen. In the current format,
- * `size` is 0, so this returns no entry.
+ * Older Synod releases wrote the record in another format, which must still work. There, steps 1 and 2 are reversed:
+ *
+ * 1. A pod writes `token`, and `size` instead of `members`. The first `size` pods are the initial members.
+ * 2. Each of those registers its volume, under the pod's name instead of `volume-N`. This function returns that entry.
+ *
+ * The current format sets `size` to 0. So this returns no entry for it, and a pod of an older release never considers
+ * itself an initial member.
  */
 function olderFormatRegistration(entries: ConfigMapData, pod: Pod, volumeId: string): ConfigMapData {
   const { name } = pod.options

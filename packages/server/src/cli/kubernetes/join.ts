@@ -28,7 +28,15 @@ const quorumCheckRounds = 10
 /**
  * Decides how `synod kubernetes start` runs a pod's member: with the data on its volume, by joining the running
  * cluster, or as an initial member of a new one. Waits until one of these is possible, and returns the member's
- * settings. Every step is safe to repeat.
+ * settings. Every step is safe to repeat. The main cases are:
+ *
+ *     The volume has        The other pods                  The pod
+ *     a member's data       have no quorum                  starts that member
+ *     a member's data       list that member                starts that member
+ *     a member's data       no longer list that member      deletes the data, and joins
+ *     a replaced cluster    (not asked)                     sets the data aside, and goes on as if it had none
+ *     no data               have a quorum                   joins under a new member ID
+ *     no data               have no quorum                  helps to create a cluster if none ever existed, or waits
  */
 export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   let lastReported = ''
@@ -116,17 +124,26 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
 
   const others = pod.others(replicas)
   const confirmed = await attempt(pod.membership(others))
-  if (confirmed instanceof CommandError) {
-    // No cluster is running. The record decides whether this pod may help to create one.
-    const claim = await claimInitialMember(pod, replicas, await volume.id())
-    if (claim === undefined) throw new CommandError(noQuorumMessage(pod, confirmed))
-    const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
-    log.info(
-      `ConfigMap ${recordName(pod)} names ${names} as the initial members of a new cluster, which needs all of them to start`,
-    )
-    return pod.startOptions(claim.ordinals, claim.token)
-  }
+  if (!(confirmed instanceof CommandError)) return joinCluster(pod, volume, confirmed, others, log)
 
+  // No cluster is running. The record decides whether this pod may help to create one.
+  const claim = await claimInitialMember(pod, replicas, await volume.id())
+  if (claim === undefined) throw new CommandError(noQuorumMessage(pod, confirmed))
+  const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
+  log.info(
+    `ConfigMap ${recordName(pod)} names ${names} as the initial members of a new cluster, which needs all of them to start`,
+  )
+  return pod.startOptions(claim.ordinals, claim.token)
+}
+
+/** Adds this pod as a new member to the cluster that the pods with the ordinals `others` serve. */
+async function joinCluster(
+  pod: Pod,
+  volume: Volume,
+  confirmed: PodMembership,
+  others: readonly number[],
+  log: Logger,
+): Promise<StartOptions> {
   const { replaced } = await readRecord(pod)
   if (replaced.includes(confirmed.cluster))
     throw new CommandError(`other pods still serve cluster ${confirmed.cluster}, which was replaced`)

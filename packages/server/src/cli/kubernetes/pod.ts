@@ -1,5 +1,4 @@
 import { faultModels } from 'synod/internal/assembly/names'
-import { parseAddress } from '../../config/addresses.ts'
 import { CommandError, UsageError } from '../../base/exit.ts'
 import { hexadecimal } from '../../base/identity.ts'
 import { defaultClusterToken } from '../../config/start-settings.ts'
@@ -10,6 +9,7 @@ import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { requireLeader, withLocalClient } from '../local-client.ts'
 import { ApiServer } from './api-server.ts'
+import { PodUrls } from './pod-urls.ts'
 
 export interface PodOptions
   extends
@@ -38,22 +38,9 @@ export interface PodHealth {
   readonly voters: readonly { readonly ordinal: number | undefined; readonly isHealthy: boolean }[]
 }
 
-const placeholder = '{n}'
-
 /** Returns the ordinals of the first `count` pods. */
 export function firstOrdinals(count: number): number[] {
   return Array.from({ length: count }, (_, ordinal) => ordinal)
-}
-
-function checkUrlTemplate(flag: string, url: string): void {
-  const placeholderCount = url.split(placeholder).length - 1
-  if (placeholderCount !== 1)
-    throw new UsageError(`${flag} ${url}: expected a URL with ${placeholder} in place of the pod's ordinal`)
-
-  // A member is matched to its pod by comparing URLs as text, so the template must be in the form that members report.
-  const example = url.replace(placeholder, '0')
-  if (parseAddress(example, flag).url !== example)
-    throw new UsageError(`${flag} ${url}: expected http://host:port or https://host:port`)
 }
 
 /**
@@ -65,6 +52,8 @@ export class Pod {
   readonly statefulSet: string
   readonly ordinal: number
   readonly api: ApiServer
+  private readonly peerUrls: PodUrls
+  private readonly clientUrls: PodUrls
 
   /** Throws a `UsageError` that names the flag. */
   constructor(options: PodOptions) {
@@ -74,9 +63,9 @@ export class Pod {
       throw new UsageError(`--name ${options.name}: expected the name of a StatefulSet's pod, such as synod-0`)
     if (faultModels[options.engine].isByzantine)
       throw new UsageError(`--engine ${options.engine}: pods cannot change its membership, so use synod start`)
-    checkUrlTemplate('--pod-peer-url', options.podPeerUrl)
-    checkUrlTemplate('--pod-client-url', options.podClientUrl)
 
+    this.peerUrls = new PodUrls('--pod-peer-url', options.podPeerUrl)
+    this.clientUrls = new PodUrls('--pod-client-url', options.podClientUrl)
     this.options = options
     this.statefulSet = statefulSet
     this.ordinal = Number(ordinal)
@@ -108,8 +97,8 @@ export class Pod {
     const all = [...new Set([...peerOrdinals, this.ordinal])]
     return {
       ...this.options,
-      advertiseClientUrls: this.clientUrl(this.ordinal),
-      initialCluster: all.map((ordinal) => `${this.nameOf(ordinal)}=${this.peerUrl(ordinal)}`).join(','),
+      advertiseClientUrls: this.clientUrls.urlOf(this.ordinal),
+      initialCluster: all.map((ordinal) => `${this.nameOf(ordinal)}=${this.peerUrls.urlOf(ordinal)}`).join(','),
       initialClusterState: newClusterToken === undefined ? 'existing' : 'new',
       initialClusterToken: newClusterToken ?? defaultClusterToken,
     }
@@ -126,7 +115,10 @@ export class Pod {
     )
 
     const cluster = hexadecimal(header.clusterId)
-    const members = listed.map(({ id, peerUrls }) => ({ id: hexadecimal(id), ordinal: this.ordinalAt(peerUrls) }))
+    const members = listed.map(({ id, peerUrls }) => ({
+      id: hexadecimal(id),
+      ordinal: this.peerUrls.ordinalOf(peerUrls),
+    }))
     // A stale DNS record may lead to a pod of another cluster that has taken over the IP address.
     if (members.every(({ ordinal }) => ordinal === undefined))
       throw new CommandError(`cluster ${cluster} responded, but none of its members is at ${this.options.podPeerUrl}`)
@@ -147,7 +139,7 @@ export class Pod {
         .map(({ id, peerUrls }) => {
           const condition = conditions.find((reported) => reported.id === id)?.condition
           return {
-            ordinal: this.ordinalAt(peerUrls),
+            ordinal: this.peerUrls.ordinalOf(peerUrls),
             condition,
             // `unknown` is the condition of a member whose older release reports none. It is assumed to be healthy.
             isHealthy: condition === 'healthy' || condition === 'unknown',
@@ -163,7 +155,7 @@ export class Pod {
   async addSelf(ordinalsToAsk: readonly number[]): Promise<void> {
     await this.changeMembership(
       ordinalsToAsk,
-      rpc('/etcdserverpb.Cluster/MemberAdd', { peerUrls: [this.peerUrl(this.ordinal)] }),
+      rpc('/etcdserverpb.Cluster/MemberAdd', { peerUrls: [this.peerUrls.urlOf(this.ordinal)] }),
     )
   }
 
@@ -185,23 +177,7 @@ export class Pod {
 
   private clientOptions(ordinalsToAsk: readonly number[]): ClientOptions {
     if (ordinalsToAsk.length === 0) throw new CommandError('there is no other pod')
-    const endpoints = ordinalsToAsk.map((ordinal) => this.clientUrl(ordinal)).join(',')
+    const endpoints = ordinalsToAsk.map((ordinal) => this.clientUrls.urlOf(ordinal)).join(',')
     return { ...this.options, endpoints, commandTimeout: '5s' }
-  }
-
-  /** The ordinal of the pod that has the first of these peer URLs, if it belongs to this StatefulSet. */
-  private ordinalAt([url = '']: readonly string[]): number | undefined {
-    // The URL must be the template, with digits in place of the placeholder.
-    const [before = '', after = ''] = this.options.podPeerUrl.split(placeholder)
-    const digits = url.slice(before.length, url.length - after.length)
-    return /^\d+$/.test(digits) && url === before + digits + after ? Number(digits) : undefined
-  }
-
-  private peerUrl(ordinal: number): string {
-    return this.options.podPeerUrl.replace(placeholder, String(ordinal))
-  }
-
-  private clientUrl(ordinal: number): string {
-    return this.options.podClientUrl.replace(placeholder, String(ordinal))
   }
 }

@@ -66,11 +66,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
     throw new CommandError(`nothing was changed: ${messageOf(error)}`)
   }
 
-  // The revision is raised ("bumped") so that clients never see a revision number that the old cluster has already
-  // used. If the same snapshot was restored before, that restore has used the bumped numbers too, so start from there.
-  // A bump of 0 means that the user wants the snapshot's own revisions.
-  const base = options.bumpRevision === 0 ? staged.revision : Math.max(staged.revision, earlierRestore?.revision ?? 0)
-  const revision = base + options.bumpRevision
+  const revision = firstRevision(staged.revision, options.bumpRevision, earlierRestore)
 
   // Commit. `attempt` returns a failure instead of throwing it. A failure leaves the outcome unknown, because
   // Kubernetes may have stored the record, and only its response may have been lost.
@@ -83,6 +79,17 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
   }
 
   printLine(`Verified ${staged.contents}. The pods now restart as cluster ${cluster}, at revision ${revision}.`)
+}
+
+/**
+ * The revision at which the new cluster starts. It is raised ("bumped"), so that clients never see a revision number
+ * that an earlier cluster has used. With a bump of 1,000, a snapshot at revision 7 starts at 1,007. If it is restored
+ * again, it starts at 2,007, because the first restore has used the numbers from 1,007 on.
+ */
+function firstRevision(snapshotRevision: number, bump: number, earlierRestore: Restore | undefined): number {
+  // A bump of 0 means that the user wants the snapshot's own revisions.
+  if (bump === 0) return snapshotRevision
+  return Math.max(snapshotRevision, earlierRestore?.revision ?? 0) + bump
 }
 
 /** Deletes the staged snapshots, except that of the `committed` restore, which the pod may not have used yet. */

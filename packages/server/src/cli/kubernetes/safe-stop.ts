@@ -44,7 +44,8 @@ export function isNeeded({ self, replicas, voters, deleted }: StopRequest): bool
   }
 
   // Two terminating pods must not each count on the other to stay, nor wait for each other forever. So the one with the
-  // higher ordinal goes first: this pod counts higher ones as gone, and lower ones as staying.
+  // higher ordinal goes first: this pod counts higher ones as gone, and lower ones as staying. Say that pods 1 and 2 of
+  // three are terminating. Pod 2 counts on 0 and 1, and stops. Pod 1 counts only on 0, and waits until 2 is back.
   const leaving = new Set<number | undefined>([self, ...deleted.filter((ordinal) => ordinal > self)])
   const staying = voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal))
   // The member is needed if the healthy voters that stay are no majority.
@@ -52,20 +53,22 @@ export function isNeeded({ self, replicas, voters, deleted }: StopRequest): bool
 }
 
 /**
- * Called when the pod is told to stop. Checks once per election timeout, and resolves in one of these cases:
+ * Called when the pod is told to stop. Checks once per election timeout, and resolves when the member may stop, or when
+ * `signal` aborts because it has stopped for another reason.
  *
- * - The quorum does not need the member. This is the normal case.
- * - The whole cluster is being stopped or uninstalled.
- * - No majority has been seen before the deadline, so there is no quorum to protect.
- * - `signal` aborts, because the member has stopped for another reason.
+ * A pod that has once seen a running majority depend on it (`wasNeeded`) waits longer. The first row that fits applies:
  *
- * A pod that has once seen a running majority depend on it is more patient. The deadline no longer applies to it, and
- * even an uninstall ends its wait only when the quorum no longer needs it, or is lost.
+ *     Situation                          Not needed so far           Needed before
+ *     The StatefulSet is scaled to 0     stops                       stops
+ *     The chart is uninstalled           stops                       (see the rows below)
+ *     The quorum does not need it        stops (the normal case)     stops
+ *     A running majority needs it        waits                       waits
+ *     No majority is running             waits until the deadline    waits until the chart is uninstalled
  */
 export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
   const { electionTimeout } = pod.options
   const deadline = performance.now() + timeoutsToWait * electionTimeout
-  // The last number of replicas that the API server has reported.
+  // The last number of replicas that the API server has reported. It is kept if a later request fails.
   let replicas: number | undefined
   // Whether this pod has ever seen a running majority that depends on it.
   let wasNeeded = false

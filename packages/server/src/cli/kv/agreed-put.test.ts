@@ -11,6 +11,9 @@ import type { Client } from '../client.ts'
 // Goal: a write succeeds once f + 1 endpoints have it, is applied once, and no single endpoint is trusted. Here f, the
 // number of Byzantine members that are tolerated, is 1. Method: four fake endpoints share one store, and the first
 // misbehaves when it first gets the write.
+//
+// `agreedPut` reads the key from all endpoints (Range). It then sends the write to one endpoint, as a transaction (Txn)
+// that requires the key to be unchanged, and reads from all again. If the key is still unchanged, it tries the next.
 
 const timeoutMs = 1000
 const mayHaveBeenSent = true
@@ -26,7 +29,10 @@ type Behavior = (apply: () => Applied, store: Store) => Applied
 const key = encodeUtf8('k')
 const write = (store: Store, value: string): void => void store.apply(putOf(key, encodeUtf8(value)))
 
-/** Turns an error of the store into a gRPC error, whose trailer says that the request was not applied. */
+/**
+ * The store returns an error as a value that has a `code`. This throws it as a gRPC error, whose trailer says that the
+ * request was not applied.
+ */
 function throwIfRejected<Result extends object>(result: Result | StoreError): Result {
   if (!('code' in result)) return result
   throw new GrpcError(grpcCodes.outOfRange, 'refused', mayHaveBeenSent, new Map([['synod-outcome', 'rejected']]))
@@ -36,24 +42,27 @@ function throwIfRejected<Result extends object>(result: Result | StoreError): Re
 function clientOf(store: Store, behavior: Behavior): Client {
   const endpoints = ['m1', 'm2', 'm3', 'm4'].map((url) => ({ url }))
   let hasMisbehaved = false
+
+  const serveRange = (memberIndex: number, request: ProtoReader): object => ({
+    header: { revision: store.revision, memberId: BigInt(memberIndex) },
+    ...throwIfRejected(store.range(readRange(request))),
+  })
+  const serveTxn = (memberIndex: number, request: ProtoReader): object => {
+    const txn = readTxn(request)
+    const apply = (): Applied => throwIfRejected(store.apply(txn)) as Applied
+    const misbehaves = memberIndex === 0 && !hasMisbehaved
+    if (misbehaves) hasMisbehaved = true
+    const result = misbehaves ? behavior(apply, store) : apply()
+    return { header: { revision: result.revision }, succeeded: result.succeeded }
+  }
+
   const client = {
     endpoints,
     askOne: async (endpoint: { url: string }, path: string, encode: (out: ProtoWriter) => void) => {
       const out = new ProtoWriter()
       encode(out)
-      const input = new ProtoReader(out.finish().slice())
-
-      const { revision: newest } = store
-      const memberId = BigInt(endpoints.indexOf(endpoint))
-      if (path.endsWith('Range'))
-        return { header: { revision: newest, memberId }, ...throwIfRejected(store.range(readRange(input))) }
-
-      const txn = readTxn(input)
-      const apply = (): Applied => throwIfRejected(store.apply(txn)) as Applied
-      const misbehaves = endpoint === endpoints[0] && !hasMisbehaved
-      if (misbehaves) hasMisbehaved = true
-      const result = misbehaves ? behavior(apply, store) : apply()
-      return { header: { revision: result.revision }, succeeded: result.succeeded }
+      const serve = path.endsWith('Range') ? serveRange : serveTxn
+      return serve(endpoints.indexOf(endpoint), new ProtoReader(out.finish().slice()))
     },
   }
   return client as unknown as Client

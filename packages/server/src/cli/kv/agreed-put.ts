@@ -82,11 +82,8 @@ async function tryEachMember(client: Client, put: PutRequest, timeout: number, b
     const hasKeyChanged = latest?.modRevision !== previous?.modRevision
 
     if (hasKeyChanged) {
-      // Someone has changed the key. Find out whether that was this write, even if another has overwritten it since.
-      const evidence = mayBeOverwritten(put, response, latestRead)
-        ? await readKeyAfterWrite(client, put, response.claimedRevision)
-        : latestRead
-      const confirmation = confirmationFrom(evidence, put, previous)
+      // Someone has changed the key. Find out whether that was this write.
+      const confirmation = confirmationFrom(await readEvidence(client, put, response, latestRead), put, previous)
       if (confirmation !== undefined) return { type: 'confirmed', confirmation }
 
       if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
@@ -121,13 +118,22 @@ function confirmationFrom(
 }
 
 /**
- * Whether the write may have been applied and then overwritten: the key has other contents now, but the member claims
- * a revision that the cluster has really reached. A read at that revision shows whether the claim is true.
+ * Returns the read that shows whether the write was applied. That is normally `latestRead`.
+ *
+ * But another client may have overwritten the key already. Say that the member claims to have written "v" at revision
+ * 8, and the key now holds "w" at revision 9. A read at revision 8 then shows whether the claim is true. A claim of a
+ * revision that the cluster has not reached is ignored.
  */
-function mayBeOverwritten(put: PutRequest, { claimedRevision }: MemberResponse, latestRead: Agreement): boolean {
+async function readEvidence(
+  client: Client,
+  put: PutRequest,
+  { claimedRevision }: MemberResponse,
+  latestRead: Agreement,
+): Promise<Agreement> {
   const [latest] = latestRead.answer.kvs
-  const reachedRevision = latestRead.newest
-  return !hasContentsOf(put, latest) && claimedRevision > 0 && claimedRevision <= reachedRevision
+  const isClaimPlausible = claimedRevision > 0 && claimedRevision <= latestRead.newest
+  const mayBeOverwritten = !hasContentsOf(put, latest) && isClaimPlausible
+  return mayBeOverwritten ? readKeyAfterWrite(client, put, claimedRevision) : latestRead
 }
 
 /**

@@ -1,5 +1,5 @@
-// `synod put`, `get`, `del` and `compaction`, which kv-program.ts declares. Each sends one request, prints the response
-// as etcdctl does (or as JSON), and returns the exit code.
+// `synod get`, `del` and `compaction`, which kv-program.ts declares. Each sends one request, prints the response as
+// etcdctl does (or as JSON), and returns the exit code.
 //
 // `client.ask` makes a read, and `client.change` a write. Both take the gRPC method, a function that encodes the
 // request (`writeX`), and a function that decodes the response (`readX`).
@@ -10,26 +10,17 @@ import {
   readRangeResponse,
   writeCompaction,
   writeDeleteRange,
-  writePut,
   writeRange,
 } from 'synod/internal/wire'
-import type { KeyValue, PutRequest } from 'synod/internal/store'
-import { agreedPut } from './agreed-put.ts'
+import type { KeyValue } from 'synod/internal/store'
 import { agreedRange } from './agreement.ts'
 import { withClient } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 import { exitCodes, UsageError } from '../../base/exit.ts'
-import { parseTime } from '../../config/options.ts'
-import { readStandardBytes } from '../../base/input.ts'
-import { delRequest, getRequest, putRequest } from './kv-requests.ts'
-import type { DelFlags, GetFlags, IntervalFlags, PutFlags } from './kv-requests.ts'
+import { delRequest, getRequest } from './kv-requests.ts'
+import type { DelFlags, GetFlags, IntervalFlags } from './kv-requests.ts'
 import { withLocalClient } from '../local-client.ts'
 import { keyValueJson, printBytes, printJson, printLine } from '../../terminal/output.ts'
-
-export interface PutOptions extends ClientOptions, PutFlags {
-  /** With PBFT: trust no single member, and verify the write with all of them. */
-  readonly agree?: boolean
-}
 
 export interface RangeOptions extends ClientOptions, IntervalFlags {
   /** Print each byte as an escape, such as `\x61`. */
@@ -51,59 +42,8 @@ export interface CompactionOptions extends ClientOptions {
 
 export interface DelOptions extends RangeOptions, DelFlags {}
 
-async function readValueFromStdin(): Promise<Uint8Array> {
-  if (process.stdin.isTTY)
-    throw new UsageError('the value is missing: give it as the second argument or on standard input')
-  return readStandardBytes()
-}
-
-export async function put(key: string, value: string | undefined, options: PutOptions): Promise<number> {
-  const fromArguments = putRequest(key, value, options)
-  // `--ignore-value` keeps the key's current value, so it needs no new one.
-  const needsStdin = value === undefined && !fromArguments.ignoreValue
-  const request = needsStdin ? { ...fromArguments, value: await readValueFromStdin() } : fromArguments
-  if (options.agree === true) return putWithAgreement(request, options)
-
-  const answer = await withClient(options, async (client) =>
-    client.change('/etcdserverpb.KV/Put', (out) => writePut(out, request), readPutResponse),
-  )
-  printPut(answer.header.revision, answer.prevKv, options)
-  return exitCodes.ok
-}
-
-/** Prints the result of a put. `prevKv` is the key's previous state, if `--prev-kv` has asked for it. */
-function printPut(revision: number, prevKv: KeyValue | undefined, options: PutOptions, extraJson: object = {}): void {
-  if (options.json === true) {
-    printJson({ revision, prevKv: prevKv && keyValueJson(prevKv), ...extraJson })
-    return
-  }
-
-  printLine('OK')
-  if (prevKv !== undefined) printBytes(prevKv.key, prevKv.value)
-}
-
-/** `put --agree`, which verifies the write with all members of a PBFT cluster. */
-async function putWithAgreement(request: PutRequest, options: PutOptions): Promise<number> {
-  if (request.ignoreValue || request.ignoreLease)
-    throw new UsageError(
-      '--agree verifies the written value and lease, so it cannot be used with --ignore-value or --ignore-lease',
-    )
-
-  const { written, previous, agreeing, asked } = await withClient(options, async (client) => {
-    // The write may have to be tried at every member. So split the timeout into one share for each member, and one more
-    // for the reads that verify the write.
-    const timeoutPerMember = parseTime(options.commandTimeout) / (client.endpoints.length + 1)
-    // Never ask for the previous value with the write, because one member's word on it cannot be trusted. `agreedPut`
-    // reads that value from all members instead.
-    return agreedPut(client, { ...request, prevKv: false }, timeoutPerMember)
-  })
-
-  printAgreement(agreeing, asked)
-  printPut(written.modRevision, request.prevKv ? previous : undefined, options, { agreeing, asked })
-  return exitCodes.ok
-}
-
-function printAgreement(agreeing: number, asked: number): void {
+/** Tells the user of `--agree` how many endpoints have returned the accepted result. */
+export function printAgreement(agreeing: number, asked: number): void {
   process.stderr.write(`${agreeing} of ${asked} endpoints agree\n`)
 }
 

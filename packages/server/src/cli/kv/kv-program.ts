@@ -5,7 +5,8 @@ import { clientSettings, serializable } from '../client-settings.ts'
 import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import type { ClientOptions } from '../client.ts'
-import type { CompactionOptions, DelOptions, GetOptions, PutOptions } from './kv-commands.ts'
+import type { CompactionOptions, DelOptions, GetOptions } from './kv-commands.ts'
+import type { PutOptions } from './put-command.ts'
 import { rangeSettings, requestSettings } from './request-settings.ts'
 import type { WatchOptions } from './watch-command.ts'
 
@@ -136,7 +137,7 @@ function addPutAndTxn(program: Command, done: Done): void {
     .argument('[value]', 'Read from standard input if omitted')
     .addHelpText('after', '\nExamples:\n  synod put greeting hello\n  synod put config/site < site.json')
     .action(async (key: string, value: string | undefined, options: PutOptions) =>
-      done(await (await import('./kv-commands.ts')).put(key, value, options)),
+      done(await (await import('./put-command.ts')).put(key, value, options)),
     )
 
   addCommand(program, 'txn', 'Run a transaction from standard input.', [

@@ -1,7 +1,6 @@
 import { Code } from 'synod/internal/grpc'
-import { putOf, rangeOf } from 'synod/internal/store'
-import type { KeyValue, RequestOp } from 'synod/internal/store'
-import { writeRange, writeTxn, readRangeResponse, readTxnResponse, noBytes } from 'synod/internal/wire'
+import { rangeOf } from 'synod/internal/store'
+import { writeRange, readRangeResponse } from 'synod/internal/wire'
 import type { ResponseHeader, WatchedEvent } from 'synod/internal/wire'
 import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
 import { parseTime } from '../../config/options.ts'
@@ -13,6 +12,7 @@ import { onStopSignals } from '../../terminal/stop-signals.ts'
 import { atDestination, destinationOptions } from './destination.ts'
 import type { DestinationOptions } from './destination.ts'
 import { keyPages } from './key-pages.ts'
+import { MirrorWriter, type MirrorPrefixes } from './mirror-writer.ts'
 
 export interface MirrorOptions extends DestinationOptions {
   /** Only the keys with this prefix are mirrored. */
@@ -23,10 +23,6 @@ export interface MirrorOptions extends DestinationOptions {
   readonly destPrefix?: string | false
 }
 
-/** etcd's default limit on the operations in one transaction. */
-const operationsPerTxnMax = 128
-/** The keys and values in one transaction. This leaves a margin below etcd's default limit on a request's size. */
-const bytesPerTxnMax = 1024 * 1024
 const progressIntervalMs = 30_000
 
 /** `synod make-mirror`: copies the keys of a cluster to another one, and then each change, until it is stopped. */
@@ -59,10 +55,8 @@ class Mirror {
   private readonly destination: Client
   private readonly options: MirrorOptions
   private readonly stop: AbortSignal
-  private readonly sourcePrefix: Uint8Array
-  private readonly destinationPrefix: Uint8Array
-  /** How many keys were written or deleted in the destination. */
-  private changesWritten = 0
+  private readonly prefixes: MirrorPrefixes
+  private readonly writer: MirrorWriter
   /** The destination has everything up to this revision of the source. 0 until the initial copy is done. */
   private mirroredRevision = 0
 
@@ -72,8 +66,8 @@ class Mirror {
     this.destination = destination
     this.options = options
     this.stop = stop
-    this.sourcePrefix = Buffer.from(prefix)
-    this.destinationPrefix = Buffer.from(destPrefix === false ? '' : destPrefix)
+    this.prefixes = { source: Buffer.from(prefix), destination: Buffer.from(destPrefix === false ? '' : destPrefix) }
+    this.writer = new MirrorWriter(destination, this.prefixes)
   }
 
   async run(): Promise<number> {
@@ -101,8 +95,8 @@ class Mirror {
    * writes as changes, and copy them again forever.
    */
   private async refuseMirrorIntoItself(): Promise<void> {
-    const startOfCopiedKeys = this.destinationPrefix.subarray(0, this.sourcePrefix.length)
-    const areCopiesUnderSourcePrefix = Buffer.compare(startOfCopiedKeys, this.sourcePrefix) === 0
+    const startOfCopiedKeys = this.prefixes.destination.subarray(0, this.prefixes.source.length)
+    const areCopiesUnderSourcePrefix = Buffer.compare(startOfCopiedKeys, this.prefixes.source) === 0
     if (!areCopiesUnderSourcePrefix) return
 
     // Equal cluster IDs are no proof, because two clusters with the same initial settings get the same ID. So also read
@@ -121,9 +115,9 @@ class Mirror {
   /** The initial copy. It reads the keys in pages, which are all at one revision. */
   private async copyCurrentKeys(): Promise<void> {
     let revision = 0
-    for await (const page of keyPages(this.source, this.sourcePrefix)) {
+    for await (const page of keyPages(this.source, this.prefixes.source)) {
       revision = page.revision
-      await this.writeInBatches(page.kvs.map((kv) => this.putForDestination(kv)))
+      await this.writer.writeKeys(page.kvs)
       if (this.stop.aborted) return
     }
     this.mirroredRevision = revision
@@ -135,24 +129,25 @@ class Mirror {
    * atomic, unless it is too large for one transaction of the destination.
    */
   private async copyChangesUntilStopped(): Promise<void> {
+    const prefix = this.prefixes.source
     const watched = {
       // The API has no empty key, so the lowest possible key is a single zero byte.
-      key: this.sourcePrefix.length === 0 ? Uint8Array.of(0) : this.sourcePrefix,
-      rangeEnd: prefixEnd(this.sourcePrefix),
+      key: prefix.length === 0 ? Uint8Array.of(0) : prefix,
+      rangeEnd: prefixEnd(prefix),
       startRevision: this.mirroredRevision + 1,
       prevKv: false,
     }
 
     for await (const changes of follow(this.source, watched, parseTime(this.options.commandTimeout), this.stop)) {
-      let operationsOfRevision: RequestOp[] = []
+      let eventsOfRevision: WatchedEvent[] = []
       for (const [i, event] of changes.events.entries()) {
-        operationsOfRevision.push(this.operationForDestination(event))
+        eventsOfRevision.push(event)
 
         const { modRevision } = event.kv
         const isLastOfRevision = changes.events[i + 1]?.kv.modRevision !== modRevision
         if (isLastOfRevision) {
-          await this.writeInBatches(operationsOfRevision)
-          operationsOfRevision = []
+          await this.writer.writeEvents(eventsOfRevision)
+          eventsOfRevision = []
           this.mirroredRevision = modRevision
         }
       }
@@ -160,50 +155,6 @@ class Mirror {
       // The watch may have advanced past its last event, over revisions that changed only keys outside the prefix.
       this.mirroredRevision = changes.revision
     }
-  }
-
-  /** Writes the operations in one transaction, or in several if they exceed etcd's limits. */
-  private async writeInBatches(operations: readonly RequestOp[]): Promise<void> {
-    let batch: RequestOp[] = []
-    let batchBytes = 0
-    for (const operation of operations) {
-      const operationBytes = operation?.type === 'put' ? operation.key.length + operation.value.length : 0
-      const wouldOverflow = batch.length === operationsPerTxnMax || batchBytes + operationBytes > bytesPerTxnMax
-      if (batch.length > 0 && wouldOverflow) {
-        await this.writeTransaction(batch)
-        batch = []
-        batchBytes = 0
-      }
-      batch.push(operation)
-      batchBytes += operationBytes
-    }
-    if (batch.length > 0) await this.writeTransaction(batch)
-  }
-
-  private async writeTransaction(operations: readonly RequestOp[]): Promise<void> {
-    // A transaction without comparisons always runs its `success` branch.
-    const request = { type: 'txn', compare: [], success: operations, failure: [] } as const
-    // Restart the command's timeout, so that each transaction gets all of it.
-    this.destination.startClock()
-    try {
-      await this.destination.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse)
-    } catch (error) {
-      throw atDestination(error)
-    }
-    this.changesWritten += operations.length
-  }
-
-  private operationForDestination({ isDeletion, kv }: WatchedEvent): RequestOp {
-    if (!isDeletion) return this.putForDestination(kv)
-    return { type: 'deleteRange', key: this.destinationKey(kv.key), rangeEnd: noBytes, prevKv: false }
-  }
-
-  private putForDestination({ key, value }: KeyValue): RequestOp {
-    return putOf(this.destinationKey(key), value)
-  }
-
-  private destinationKey(sourceKey: Uint8Array): Uint8Array {
-    return Buffer.concat([this.destinationPrefix, sourceKey.subarray(this.sourcePrefix.length)])
   }
 
   /**
@@ -227,7 +178,8 @@ class Mirror {
   }
 
   private printProgress(): void {
-    const { changesWritten: changes, mirroredRevision: revision } = this
+    const changes = this.writer.changesWritten
+    const revision = this.mirroredRevision
     if (this.options.json === true) printJson({ changes, revision })
     else printLine(`${changes} changes written; the destination has everything up to revision ${revision}`)
   }

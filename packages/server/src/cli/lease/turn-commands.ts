@@ -73,12 +73,8 @@ async function holdTurn(
   const timeoutMs = parseTime(options.commandTimeout)
   return withClient(options, async (client) => {
     const leases = new Leases(client)
-    const lease = await leases.grant(options.ttl, stopping.signal).catch((error: unknown) => {
-      if (stopping.signal.aborted) return undefined
-      throw error
-    })
+    const lease = await grantUnlessStopped(leases, options.ttl, stopping.signal)
     if (lease === undefined) {
-      // A stop signal arrived before the lease was granted.
       leases.close()
       return exitCodes.interrupted
     }
@@ -113,6 +109,14 @@ async function holdTurn(
       leases.close()
       removeSignalHandlers()
     }
+  })
+}
+
+/** Returns undefined if a stop signal arrives before the lease is granted. */
+async function grantUnlessStopped(leases: Leases, ttl: number, stop: AbortSignal): Promise<Lease | undefined> {
+  return leases.grant(ttl, stop).catch((error: unknown) => {
+    if (stop.aborted) return undefined
+    throw error
   })
 }
 

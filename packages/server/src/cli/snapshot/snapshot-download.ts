@@ -28,7 +28,7 @@ export interface Download {
   readonly staleRevision?: number | undefined
 }
 
-/** An endpoint from which a snapshot might be downloaded. */
+/** An endpoint from which a snapshot might be downloaded, with the result of probing it. */
 interface Candidate {
   readonly endpoint: Endpoint
   /** Undefined if the member did not respond, or refused the user. */
@@ -66,22 +66,33 @@ export async function downloadSnapshot(file: string, options: DownloadOptions): 
       failed.push({ ...candidate, failure: sizeOrFailure })
     }
 
-    // Second pass, only with `serializable`: settle for a snapshot that may be stale. `acceptStale` is the request
-    // metadata that tells the member so.
-    const failureByUrl = new Map(failed.map(({ endpoint, failure }) => [endpoint.url, failure]))
-    const fallbacks = acceptsStale ? respondingNewestFirst(failed) : []
-    for (const { endpoint, status } of fallbacks) {
-      const sizeOrFailure = await downloadFrom(client, endpoint, file, acceptStale)
-      if (typeof sizeOrFailure === 'number')
-        return { bytes: sizeOrFailure, endpoint: endpoint.url, staleRevision: status?.header.revision }
-      failureByUrl.set(endpoint.url, sizeOrFailure)
-    }
+    // Second pass, only with `serializable`.
+    if (acceptsStale) return downloadStale(client, file, failed)
 
-    // Every endpoint has failed. Report the latest failure of each.
-    const lines = [...failureByUrl].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
-    if (!acceptsStale && failed.some(lacksQuorum)) lines.push(noQuorumAdvice)
-    throw new CommandError(lines.join('\n'))
+    const advice = failed.some(lacksQuorum) ? [noQuorumAdvice] : []
+    throw new CommandError([...failureLines(failuresByUrl(failed)), ...advice].join('\n'))
   })
+}
+
+/** Settles for a snapshot that may be stale, from one of the endpoints that have failed to provide a current one. */
+async function downloadStale(client: LocalClient, file: string, failed: readonly Candidate[]): Promise<Download> {
+  const latestFailures = failuresByUrl(failed)
+  for (const { endpoint, status } of respondingNewestFirst(failed)) {
+    // `acceptStale` is the request metadata that lets a member send a snapshot without a quorum.
+    const sizeOrFailure = await downloadFrom(client, endpoint, file, acceptStale)
+    if (typeof sizeOrFailure === 'number')
+      return { bytes: sizeOrFailure, endpoint: endpoint.url, staleRevision: status?.header.revision }
+    latestFailures.set(endpoint.url, sizeOrFailure)
+  }
+  throw new CommandError(failureLines(latestFailures).join('\n'))
+}
+
+function failuresByUrl(candidates: readonly Candidate[]): Map<string, GrpcError | undefined> {
+  return new Map(candidates.map(({ endpoint, failure }) => [endpoint.url, failure]))
+}
+
+function failureLines(failures: ReadonlyMap<string, GrpcError | undefined>): string[] {
+  return [...failures].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
 }
 
 /**

@@ -85,9 +85,11 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
       queue.write(line)
       const failedAfterWrite = output.error !== undefined
 
-      // Each line must be copied once. If a file begins to fail during this very write, `copyUnwritten` has copied the
-      // line already, so we copy only if the file had failed before. A standard stream does not call `copyUnwritten`,
-      // so we copy whenever it is failing now.
+      // Each line that cannot be written must be copied exactly once. This is who copies it:
+      //
+      //                      Had failed before     Begins to fail during this write
+      //   File               this code             `copyUnwritten`
+      //   Standard stream    this code             this code
       const needsCopy = isFile ? failedBeforeWrite : failedAfterWrite
       const isStderrItself = output === stderrQueue.output
       if (needsCopy && !isStderrItself) copyToStderr(line)

@@ -1,15 +1,13 @@
-import { spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/runtime'
 import { messageOf } from '../../base/exit.ts'
+import { sendWithHelper } from './systemd-notify.ts'
 import { sendDatagram } from './unix-datagram.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** The helper program is killed if it hangs for this long. Its message is then retried, or is too late anyway. */
-const helperTimeoutMs = 10_000
 /** The pause before a failed message is repeated for the first time. It doubles with each further failure. */
 const firstRetryMs = 100
 const longestRetryMs = 60_000
@@ -25,6 +23,9 @@ const joinLimitMs = 60_000
  * In systemd's protocol (`sd_notify`), a message is a list of assignments, such as `READY=1`, in a datagram to the Unix
  * socket that `NOTIFY_SOCKET` names. Not every Node.js can send such a datagram. The helper program `systemd-notify`
  * then sends it. That is only a fallback, because by default systemd accepts messages only from the main process.
+ *
+ * With `WatchdogSec=10`, for example, the messages are READY=1, then WATCHDOG=1 every 5 s, and at last STOPPING=1. One
+ * timer at a time drives them: when a message is done, it schedules the next one, or its own retry.
  */
 export class ServiceManager {
   private readonly environment: Environment
@@ -141,29 +142,8 @@ export class ServiceManager {
           `systemd-notify reports readiness, because ${messageOf(error)}. If the start times out, ${advice}`,
         )
       }
-      return this.sendWithHelper(assignments)
+      return sendWithHelper(assignments, this.environment, this.watchdogMs)
     }
-  }
-
-  /** Resolves as `sendNow` does. It rejects if `spawn` throws, as it may when memory is short. */
-  private async sendWithHelper(assignments: readonly string[]): Promise<string | undefined> {
-    // Leave time for a retry within the watchdog's interval, but give the helper at least a second.
-    const quarterIntervalMs = (this.watchdogMs ?? Infinity) / 4
-    const timeoutMs = Math.max(1000, Math.min(helperTimeoutMs, quarterIntervalMs))
-
-    return new Promise((resolve) => {
-      const helper = spawn('systemd-notify', assignments, {
-        stdio: 'ignore',
-        env: this.environment,
-        signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
-        killSignal: 'SIGKILL',
-      })
-      helper.unref()
-      helper.on('error', (error) => resolve(error.message))
-      helper.on('close', (code, signal) =>
-        resolve(code === 0 ? undefined : `it exited with ${signal ?? `code ${code}`}`),
-      )
-    })
   }
 }
 

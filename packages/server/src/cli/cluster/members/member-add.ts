@@ -12,7 +12,7 @@ import { hexadecimal } from '../../../base/identity.ts'
 import { signersIn } from '../../../config/signers.ts'
 import { printJson, printLine } from '../../../terminal/output.ts'
 import { invocation, quoted } from '../../../base/shell.ts'
-import { addedMemberCommand } from '../added-member-command.ts'
+import { addedMemberCommand, type AddedMemberCommand } from '../added-member-command.ts'
 import { memberJson } from './member-names.ts'
 import { askConfirmedMembers, askEngine, sendMembershipChange, unknownChangeAdvice } from './membership-requests.ts'
 
@@ -41,9 +41,13 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
     throw new CommandError('the response does not say which member was added: check `synod member list`')
 
   const keysDirectory = options.signersFile === undefined ? undefined : dirname(options.signersFile)
-  const { command, clientUrl, configLines } = addedMemberCommand(name, peer, members, engine, keysDirectory)
+  const start = addedMemberCommand(name, peer, members, engine, keysDirectory)
   if (options.json === true) {
-    printJson({ clusterId: hexadecimal(header.clusterId), member: { ...memberJson(member), name }, start: command })
+    printJson({
+      clusterId: hexadecimal(header.clusterId),
+      member: { ...memberJson(member), name },
+      start: start.command,
+    })
     return exitCodes.ok
   }
 
@@ -52,6 +56,11 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
     ? 'as a learner, until it is promoted'
     : 'as a voter: it votes once it is running and has caught up'
   printLine(`member ${hexadecimal(member.id)} is added to cluster ${hexadecimal(header.clusterId)}, ${role}.`)
+  printHowToStart(name, peer, start)
+  return exitCodes.ok
+}
+
+function printHowToStart(name: string, peer: Address, { command, clientUrl, configLines }: AddedMemberCommand): void {
   printLine(`Start it on its own host with an empty data directory. This example serves clients at ${clientUrl}:`)
   printLine(`  ${command}`)
   const needsCertificates = command.includes('-cert-file=')
@@ -63,7 +72,6 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
   printLine("With a configuration file, copy another member's file and set these lines:")
   for (const line of configLines) printLine(`  ${line}`)
   printLine('If the file sets listen-peer-urls or advertise-client-urls, change those addresses too.')
-  return exitCodes.ok
 }
 
 /**

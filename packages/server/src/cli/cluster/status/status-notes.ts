@@ -1,5 +1,5 @@
 import { printable } from 'synod/internal/core'
-import type { Decoded, Member } from '../../../proto/message-types.ts'
+import type { Decoded, Member, StatusResponse } from '../../../proto/message-types.ts'
 import { hexadecimal } from '../../../base/identity.ts'
 import { deadPeerPhi, isWaitingForQuorum, titleOfMember, withMemberNames } from '../member-status.ts'
 import { waitingAdvice } from '../quorum-state.ts'
@@ -17,6 +17,52 @@ import {
 
 /** The lines below the table: versions and problems. */
 export function notes(reports: readonly StatusReport[], members: readonly Member[]): string[] {
+  const lines = [...versionNotes(reports), ...pbftNotes(reports, members), ...problemNotes(reports, members)]
+  // A blank line separates the notes from the table.
+  return lines.map((line, i) => `${i === 0 ? '\n' : ''}${printable(line)}`)
+}
+
+/** Lists the members' versions, which differ during an upgrade. */
+function versionNotes(reports: readonly StatusReport[]): string[] {
+  return describeMembers(reports, ({ synodVersion, engine, version }) => {
+    const synod = synodVersion === '' ? '' : `Synod ${synodVersion} with ${engine}, `
+    return `${synod}etcd API ${version}`
+  })
+}
+
+/**
+ * Lists each member's view, which is PBFT's word for a term, with that view's primary (leader), and then the missing
+ * members. Members differ during a change of leader or a checkpoint, or if one is Byzantine.
+ */
+function pbftNotes(reports: readonly StatusReport[], members: readonly Member[]): string[] {
+  if (!faultModelIn(reports).isByzantine) return []
+
+  const views = describeMembers(reports, ({ leader, raftTerm, windowLow, windowHigh }) => {
+    const primary = leader === 0n ? 'no primary yet' : `primary ${titleOfMember(leader, members)}`
+    // The window is the range of sequence numbers that PBFT may currently assign.
+    const window = windowHigh === 0 ? '' : `, window ${windowLow + 1} to ${windowHigh}`
+    return `view ${raftTerm}, ${primary}${window}`
+  })
+  return [...views, `missing: ${absentMembers(reports, members).join(', ') || 'none'}`]
+}
+
+/**
+ * Describes each member that has responded. If all descriptions are equal, the result is that one line. Otherwise each
+ * line begins with the members that it applies to, as in "m1, m2: etcd API 3.6.0".
+ */
+function describeMembers(reports: readonly StatusReport[], describe: (response: StatusResponse) => string): string[] {
+  const namesByText = new Map<string, string[]>()
+  for (const report of reports) {
+    if (report.response === undefined) continue
+    const text = describe(report.response)
+    namesByText.set(text, [...(namesByText.get(text) ?? []), reportLabel(report)])
+  }
+
+  if (namesByText.size === 1) return [...namesByText.keys()]
+  return [...namesByText].map(([text, names]) => `${names.join(', ')}: ${text}`)
+}
+
+function problemNotes(reports: readonly StatusReport[], members: readonly Member[]): string[] {
   const withoutStatus = reports.flatMap((report) => {
     if (report.error === undefined) return []
     const reason = noStatusTexts[whyNoStatus(report, reports, members)]
@@ -34,52 +80,7 @@ export function notes(reports: readonly StatusReport[], members: readonly Member
     .filter(({ error = '' }) => isWaitingForQuorum(error))
     .map(({ name, url }) => `${name ?? url ?? '-'} is waiting for a quorum: ${waitingAdvice}`)
 
-  const problems = [...withoutStatus, ...waiting, ...unhealthy, ...deadPeers, ...quorumNote(reports, members)]
-
-  const pbftNotes = faultModelIn(reports).isByzantine
-    ? [...viewNotes(reports, members), `missing: ${absentMembers(reports, members).join(', ') || 'none'}`]
-    : []
-
-  // A blank line separates the notes from the table.
-  const lines = [...versionNotes(reports), ...pbftNotes, ...problems]
-  return lines.map((line, i) => `${i === 0 ? '\n' : ''}${printable(line)}`)
-}
-
-/**
- * Lists each member's view, which is PBFT's word for a term, with that view's primary (leader). Members differ during a
- * change of leader or a checkpoint, or if one is Byzantine.
- */
-function viewNotes(reports: readonly StatusReport[], members: readonly Member[]): string[] {
-  const namesByView = new Map<string, string[]>()
-  for (const report of reports) {
-    const { response } = report
-    if (response === undefined) continue
-    const primary = response.leader === 0n ? 'no primary yet' : `primary ${titleOfMember(response.leader, members)}`
-    // The window is the range of sequence numbers that PBFT may currently assign.
-    const window = response.windowHigh === 0 ? '' : `, window ${response.windowLow + 1} to ${response.windowHigh}`
-    const view = `view ${response.raftTerm}, ${primary}${window}`
-    namesByView.set(view, [...(namesByView.get(view) ?? []), reportLabel(report)])
-  }
-  return linesByText(namesByView)
-}
-
-/** Lists the members' versions, which differ during an upgrade. */
-function versionNotes(reports: readonly StatusReport[]): string[] {
-  const namesByVersion = new Map<string, string[]>()
-  for (const report of reports) {
-    const { response } = report
-    if (response === undefined) continue
-    const synod = response.synodVersion === '' ? '' : `Synod ${response.synodVersion} with ${response.engine}, `
-    const version = `${synod}etcd API ${response.version}`
-    namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), reportLabel(report)])
-  }
-  return linesByText(namesByVersion)
-}
-
-/** One line for each text. It names the members that it applies to, unless all have the same text. */
-function linesByText(namesByText: ReadonlyMap<string, readonly string[]>): string[] {
-  if (namesByText.size === 1) return [...namesByText.keys()]
-  return [...namesByText].map(([text, names]) => `${names.join(', ')}: ${text}`)
+  return [...withoutStatus, ...waiting, ...unhealthy, ...deadPeers, ...quorumNote(reports, members)]
 }
 
 /** Returns a note if the member `reporter` considers this peer dead, and nothing otherwise. */

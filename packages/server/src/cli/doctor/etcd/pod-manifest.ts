@@ -24,29 +24,11 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
     throw new UsageError(`${file} does not run etcd directly: put etcd's settings in a file of ETCD_* variables`)
 
   const environment = environmentOf(container, pod)
-
-  // Of the whole environment, keep the variables that configure etcd.
-  const variables: Record<string, string> = {}
+  const { variables, unresolvedVariables } = etcdVariablesIn(environment)
+  const { args, unresolvedFlags } = expandFlags(etcdWords, environment)
   // `unresolved` names what the manifest alone does not determine. `envFrom` imports variables from other resources.
-  const unresolved = listIn(container, 'envFrom').length > 0 ? ['envFrom'] : []
-  for (const [name, value] of environment) {
-    if (!isSettingVariable(name)) continue
-    if (value === undefined) unresolved.push(name)
-    else variables[name] = value
-  }
-
-  // A flag that refers to an unknown variable is left out, and reported by its name.
-  const args: string[] = []
-  for (const flagWithValue of groupFlags(etcdWords)) {
-    const expanded = flagWithValue.map((word) => expandVariables(word, environment))
-    if (expanded.every((word) => word !== undefined)) {
-      for (const word of expanded) args.push(word)
-    } else {
-      // The value is either a word of its own, or follows an equals sign.
-      const [firstWord = ''] = flagWithValue
-      unresolved.push(firstWord.replace(/=.*/s, ''))
-    }
-  }
+  const imports = listIn(container, 'envFrom').length > 0 ? ['envFrom'] : []
+  const unresolved = [...imports, ...unresolvedVariables, ...unresolvedFlags]
 
   const toHostPath = hostPathTranslator(objectsIn(container, 'volumeMounts'), objectsIn(spec, 'volumes'))
   return {
@@ -60,11 +42,46 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   }
 }
 
-/**
- * The container's environment variables. A value is undefined if the manifest does not contain it, as when it comes
- * from a Secret. A `fieldRef` such as `metadata.name` is looked up in the Pod.
- */
-function environmentOf(container: Fields, pod: Fields): Map<string, string | undefined> {
+/** A container's variables. A value is undefined if the manifest does not contain it, as when it is in a Secret. */
+type Environment = ReadonlyMap<string, string | undefined>
+
+/** Picks the variables that configure etcd. One whose value is unknown is reported by its name. */
+function etcdVariablesIn(environment: Environment): {
+  variables: Record<string, string>
+  unresolvedVariables: string[]
+} {
+  const variables: Record<string, string> = {}
+  const unresolvedVariables: string[] = []
+  for (const [name, value] of environment) {
+    if (!isSettingVariable(name)) continue
+    if (value === undefined) unresolvedVariables.push(name)
+    else variables[name] = value
+  }
+  return { variables, unresolvedVariables }
+}
+
+/** Expands the variables in etcd's flags. A flag that uses an unknown one is left out, and reported by its name. */
+function expandFlags(
+  words: readonly string[],
+  environment: Environment,
+): { args: string[]; unresolvedFlags: string[] } {
+  const args: string[] = []
+  const unresolvedFlags: string[] = []
+  for (const flagWithValue of groupFlags(words)) {
+    const expanded = flagWithValue.map((word) => expandVariables(word, environment))
+    if (expanded.every((word) => word !== undefined)) {
+      for (const word of expanded) args.push(word)
+    } else {
+      // The value is either a word of its own, or follows an equals sign.
+      const [firstWord = ''] = flagWithValue
+      unresolvedFlags.push(firstWord.replace(/=.*/s, ''))
+    }
+  }
+  return { args, unresolvedFlags }
+}
+
+/** Reads the container's `env`. A `fieldRef` such as `metadata.name` is looked up in the Pod. */
+function environmentOf(container: Fields, pod: Fields): Environment {
   const environment = new Map<string, string | undefined>()
   for (const { name, value, valueFrom } of objectsIn(container, 'env')) {
     // Kubernetes takes the value from `valueFrom` if there is one. `value` may refer to earlier variables.
@@ -76,7 +93,7 @@ function environmentOf(container: Fields, pod: Fields): Map<string, string | und
 }
 
 /** Replaces `$(NAME)` with the variable's value, and `$$` with `$`. Returns undefined if a variable is unknown. */
-function expandVariables(text: string, environment: ReadonlyMap<string, string | undefined>): string | undefined {
+function expandVariables(text: string, environment: Environment): string | undefined {
   // `split` keeps what the pattern captures, so literal text and references alternate: `a$(B)c$$d` becomes
   // `['a', '(B)', 'c', '$', 'd']`.
   const parts = text.split(/\$(\$|\([\w.-]+\))/).map((part, i) => {

@@ -26,8 +26,12 @@ function warningsOf({ findings }: EtcdDeployment): string[] {
 }
 
 test('a manifest gives flags and variables, with the paths of the host', () => {
-  // The manifest has variables from the Pod's fields, an escaped `$` (`$$`), many YAML aliases (`*name`), a merge key
-  // (`<<`) and an empty second document. The Pod's IP address is known only once it runs.
+  // Besides ordinary flags, the manifest has these special cases:
+  //
+  // - NAME comes from the Pod's name, "a". POD_IP is known only once the Pod runs, so its flag stays unresolved.
+  // - `$$` is an escaped `$`, so the token is the literal text `$(NAME)`.
+  // - 150 YAML aliases (`*name`), a merge key (`<<`) that sets the memory limit, and an empty second document. None of
+  //   these may cause a finding.
   const pod = read(`---
 kind: Pod
 metadata: { name: &name a, finalizers: [${'*name,'.repeat(150)}] }
@@ -79,7 +83,14 @@ test('a shell script may have comments, quotes and continued lines', () => {
 test('an environment file is read as systemd reads it, and no line is skipped silently', () => {
   // The empty lines check that a long file is read with the right line numbers.
   const emptyLines = '\n'.repeat(100_000)
-  const file = read(emptyLines + lines('ETCD_A = a ', 'ETCD_B', 'ETCD_C=c # note', 'ETCD_D="d', 'ETCD_E=e'))
+  const statements = lines(
+    'ETCD_A = a ', // Spaces around the name and the value are dropped.
+    'ETCD_B', // Line 100002 is not an assignment.
+    'ETCD_C=c # note', // systemd keeps a trailing comment as part of the value.
+    'ETCD_D="d', // This quote is never closed, so the value includes the next line.
+    'ETCD_E=e',
+  )
+  const file = read(emptyLines + statements)
 
   expect(file.variables).toEqual({ ETCD_A: 'a', ETCD_C: 'c # note', ETCD_D: 'd\nETCD_E=e' })
   expect(warningsOf(file).join()).toMatch(/line 100002 is not.*line 100003 has a comment.*line 100004 opens a quote/)

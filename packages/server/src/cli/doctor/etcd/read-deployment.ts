@@ -8,7 +8,8 @@ import { plainDeployment, readDeploymentFile, type EtcdDeployment } from './depl
 import { fromEnvironmentFile } from './environment-file.ts'
 import { fromPod, isObject } from './pod-manifest.ts'
 import { environmentFilesOf, fromUnit } from './systemd-service.ts'
-import { findUnit, systemUnitFolders, UnitFile } from './unit-file.ts'
+import { UnitFile } from './unit-file.ts'
+import { findUnit, systemUnitFolders } from './unit-lookup.ts'
 
 /**
  * Reads the file that `synod doctor --etcd` names, and tells from its contents whether it is a systemd unit, a Pod

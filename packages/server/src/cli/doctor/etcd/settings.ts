@@ -21,7 +21,7 @@ interface Settings {
 /** The member's options, or the message with which Synod would refuse to start. */
 type Resolution = { readonly options: StartOptions } | { readonly refusal: string }
 
-interface CheckedSettings {
+export interface CheckedSettings {
   readonly findings: Finding[]
   /** Missing if the settings are too incomplete to check the machine with them. */
   readonly options?: StartOptions
@@ -39,21 +39,26 @@ export async function checkEtcdSettings(
 ): Promise<CheckedSettings> {
   // The paths in etcd's settings may be relative to its working directory, or inside its container. `etcd.locate`
   // translates them. The configuration file must be translated first, because it has more settings.
-  const checked = await resolveAcceptedSettings(file, etcd, async (command) => {
+  const readLocalConfigFile: ReadConfigFile = async (command) => {
     const { configFile } = command.opts<StartOptions>()
     if (configFile !== undefined) command.setOptionValueWithSource('configFile', etcd.locate(configFile), 'cli')
     await readConfigFile(command)
-  })
+  }
+  const checked = await resolveAcceptedSettings(file, etcd, readLocalConfigFile)
   const findings = [...etcd.findings, ...checked.findings]
   if (checked.options === undefined) return { findings }
 
-  // Now translate all other paths: the options whose names end in `File` or `Dir`, except for `configFile`.
-  const paths = Object.entries(checked.options).flatMap(([key, value]) =>
-    /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
-  )
-  const options = { ...checked.options, ...Object.fromEntries(paths) }
+  const options = withLocalPaths(checked.options, etcd)
   if (etcd.runsAsImageUser) findings.push(...checkImageUser(options))
   return { findings, options }
+}
+
+/** Translates the options whose names end in `File` or `Dir`. It skips `configFile`, which is translated earlier. */
+function withLocalPaths(options: StartOptions, etcd: EtcdDeployment): StartOptions {
+  const paths = Object.entries(options).flatMap(([key, value]) =>
+    /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
+  )
+  return { ...options, ...Object.fromEntries(paths) }
 }
 
 /**

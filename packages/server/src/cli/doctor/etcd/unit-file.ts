@@ -1,28 +1,12 @@
-import { existsSync, readdirSync, realpathSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { warning, type Finding } from '../finding.ts'
 import { readDeploymentFile } from './deployment.ts'
+import { dropInsOf, findUnit } from './unit-lookup.ts'
 
 // Parses systemd's units, so that `synod doctor --etcd` can see how etcd is started. See systemd.unit(5) and
 // systemd.syntax(7). A "drop-in" is a file NAME.service.d/*.conf that adds to a unit or overrides its settings.
-
-/** Where systemd looks for units, in order of precedence. */
-export const systemUnitFolders: readonly string[] = [
-  '/etc/systemd/system.control',
-  ...['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((root) => `${root}/systemd/system`),
-]
-
-/** Returns the path of the unit in the first folder that has it. Failing that, it looks for the unit's template. */
-export function findUnit(name: string, folders: readonly string[]): string | undefined {
-  const paths = [name, templateOf(name)].flatMap((unit) => folders.map((folder) => join(folder, unit)))
-  return paths.find(existsSync)
-}
-
-/** The template of `etcd@a.service` is `etcd@.service`. Any other name is returned unchanged. */
-function templateOf(name: string): string {
-  return name.replace(/@.*\./, '@.')
-}
 
 /** The section [Service] of a unit and its drop-ins. */
 export class UnitFile {
@@ -67,18 +51,7 @@ export class UnitFile {
 
   /** Replaces systemd's specifiers, such as `%H` for the host name. An unknown one is kept, and recorded. */
   expand(text: string): string {
-    // For `etcd@a.service`, the stem is `etcd@a`, the prefix is `etcd`, and the instance is `a`.
-    const stem = this.name.replace(/\.service$/, '')
-    const [prefix, instance] = stem.split('@')
-    // An ordinary unit has an empty instance. For a template such as `etcd@.service`, the instance is unknown.
-    const isTemplate = instance === ''
-
-    // The values by the specifier's letter, as listed in systemd.unit(5).
-    const names = { n: this.name, N: stem, p: prefix, i: isTemplate ? undefined : (instance ?? '') }
-    const systemPaths = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
-    const host = { H: hostname(), l: hostname().split('.')[0] }
-    const known: Record<string, string | undefined> = { ...names, ...systemPaths, ...host, '%': '%' }
-
+    const known = specifiersFor(this.name)
     return text.replaceAll(/%([a-z%])/gi, (specifier, letter: string) => {
       if (known[letter] === undefined) this.unknownSpecifiers.add(specifier)
       return known[letter] ?? specifier
@@ -103,6 +76,20 @@ export class UnitFile {
       }
     }
   }
+}
+
+/** The values of the specifiers in a unit of this name, by their letters, as listed in systemd.unit(5). */
+function specifiersFor(unitName: string): Record<string, string | undefined> {
+  // For `etcd@a.service`, the stem is `etcd@a`, the prefix is `etcd`, and the instance is `a`.
+  const stem = unitName.replace(/\.service$/, '')
+  const [prefix, instance] = stem.split('@')
+  // An ordinary unit has an empty instance. For a template such as `etcd@.service`, the instance is unknown.
+  const isTemplate = instance === ''
+
+  const names = { n: unitName, N: stem, p: prefix, i: isTemplate ? undefined : (instance ?? '') }
+  const systemPaths = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
+  const host = { H: hostname(), l: hostname().split('.')[0] }
+  return { ...names, ...systemPaths, ...host, '%': '%' }
 }
 
 /**
@@ -135,18 +122,4 @@ function logicalLines(text: string): { readonly line: string; readonly lineNumbe
     }
   }
   return lines
-}
-
-/** Drop-ins apply in the order of their names. Of two with the same name, only the first that is found counts. */
-function dropInsOf(name: string, folders: readonly string[]): string[] {
-  // The drop-ins in `service.d` apply to all services.
-  const units = [name, templateOf(name), 'service']
-  const dropInFolders = units.flatMap((unit) => folders.map((folder) => join(folder, `${unit}.d`)))
-
-  // Go through the folders in reverse, so that a file from an earlier folder replaces its namesake in the map.
-  const pathByName = new Map<string, string>()
-  for (const folder of dropInFolders.filter(existsSync).toReversed()) {
-    for (const file of readdirSync(folder)) if (/^[^.].*\.conf$/.test(file)) pathByName.set(file, join(folder, file))
-  }
-  return [...pathByName].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
 }
