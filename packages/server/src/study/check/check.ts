@@ -56,6 +56,7 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
   const origin = isStandardInput ? 'standard input' : file
   const bytes = isStandardInput ? await readStandardBytes(inputLimit) : readBytes(file, origin, inputLimit)
 
+  // The search may use the memory of --max-memory, but no more than the heap has left once the file is parsed.
   const freeBytes = heapLeftForSearch(bytes, file)
   const wantedBytes = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
   const limits = limitsOf(options, Math.min(wantedBytes, freeBytes))
@@ -67,19 +68,24 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
     else printLine(histories.length === 1 ? result.text : `${result.heading}\n${result.text}\n`)
   }
 
-  // If the heap's size has cut the search short, raising --max-memory would not help. Say what would.
-  const ranOutOfMemory = checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')
-  if (ranOutOfMemory && freeBytes < wantedBytes) {
-    const megabytes = Math.floor(freeBytes / 1_000_000)
-    const advice = largerHeapAdvice(wantedBytes - freeBytes)
-    printError(`synod: undecided: the heap leaves only ${megabytes} MB for the search: ${advice}`)
-  }
+  if (freeBytes < wantedBytes && checked.some(ranOutOfMemory)) adviseLargerHeap(freeBytes, wantedBytes)
 
   const worst = worstOutcome(checked)
   if (options.html !== undefined) writePage(options.html, title, checked)
   else if (options.json !== true && worst === 'not-linearizable') printLine(`\n${timelineHint(file, options)}`)
 
   return exitCodeByOutcome[worst]
+}
+
+function ranOutOfMemory({ verdict }: CheckedHistory): boolean {
+  return verdict.outcome === 'unknown' && verdict.limit === 'memory'
+}
+
+/** If the heap's size has cut the search short, raising --max-memory would not help. This says what would. */
+function adviseLargerHeap(freeBytes: number, wantedBytes: number): void {
+  const megabytes = Math.floor(freeBytes / 1_000_000)
+  const advice = largerHeapAdvice(wantedBytes - freeBytes)
+  printError(`synod: undecided: the heap leaves only ${megabytes} MB for the search: ${advice}`)
 }
 
 function worstOutcome(checked: readonly CheckedHistory[]): Verdict['outcome'] {

@@ -1,28 +1,19 @@
-import type { NodeId } from 'synod/internal/core'
-import { describeProtocol, drawPlan, faultText, shrink, simulate, writeArtefact } from 'synod/internal/simulator'
-import type { FaultType, Plan, Subject, Violation } from 'synod/internal/simulator'
+import { drawPlan, faultText, shrink, writeArtefact } from 'synod/internal/simulator'
+import type { Plan, Subject } from 'synod/internal/simulator'
 import { withTape } from '../play/tape-format.ts'
 import { recordTape } from '../play/tape.ts'
-import type { Attempt, Environment, Failure, Finding, Typed } from './exercise.ts'
-import { Monitor, stormName } from './monitor.ts'
+import type { Attempt, Failure, Typed } from './exercise.ts'
+import { stormName } from './monitor.ts'
+import { monitoredSubject, runPlan, type FailedRun } from './monitored-simulation.ts'
 import { Watchdog, watched, within } from './watchdog.ts'
 
 // The random checks of `synod exercise`, which run a student's solution in the simulator. The simulator needs a
 // _subject_, which is a protocol in the form that it can run, and a _plan_, which lists the nodes, faults and requests
 // of one run. The plan is drawn from a seed, and determines the run completely.
 //
-// A mistake in the solution is described at three levels:
-//
-// 1. A `Violation` is the simulator's reason for stopping a run.
-// 2. A `Finding` explains the mistake to the student. It usually comes from the _monitor_, which checks every step of
-//    the solution against the protocol's rules. Otherwise it is derived from the violation.
-// 3. A `Failure` is the finding with the rest of the report: the faults that led up to it, and a replay file.
-//
-// The solution may also have an endless loop. `watched` runs it under a watchdog, which turns such a loop into an
-// exception. `within` just stops it after a time limit.
+// The solution may have an endless loop. `watched` runs it under a watchdog, which turns such a loop into an exception.
+// `within` just stops it after a time limit.
 
-const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
-const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
 /** Shrinking tries at most this many smaller runs. */
 const shrinkRunsMax = 150
 /** The time limit for shrinking. Only an endless loop in one of the smaller runs should reach it. */
@@ -63,86 +54,13 @@ export async function runSeed<State, Message extends Typed>(
   return watched(() => failureOf(attempt, shrunk ?? original))
 }
 
-interface FailedRun {
-  readonly plan: Plan
-  /** A hash of the run's events, by which a replay can verify that it is the same run. */
-  readonly trace: string
-  readonly violation: Violation
-  readonly finding: Finding
-  readonly watchdog: Watchdog
-}
-
-/** Describes the solution for the simulator. The monitor remembers what it sees, so the result serves only one run. */
-function monitoredSubject<State, Message extends Typed>(
-  attempt: Attempt<State, Message>,
-  watchdog: Watchdog,
-): { subject: Subject; monitor: Monitor<State, Message> } {
-  const { name, pace, decidesOnce, drawValue } = attempt.exercise
-  const { crashes, postponed } = attempt.stage.random
-  const monitor = new Monitor(attempt, watchdog, postponed)
-
-  const subject = describeProtocol({
-    name: `${name}-exercise`,
-    make: (env: Environment, nodes: readonly NodeId[]) => monitor.make(env, nodes),
-    pace,
-    decidesOnce,
-    inputs: { propose: drawValue },
-    faults: crashes ? [...networkFaults, ...crashFaults] : networkFaults,
-    // The monitor does the real checking. These two invariants only make the simulator stop the run, which it does as
-    // soon as the function that `watch` creates returns a message.
-    invariants: [
-      { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
-      // The `postponed` rule belongs to a later stage. Breaking it makes the run void: it ends, but does not fail.
-      { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
-    ],
-  })
-  return { subject: subject as unknown as Subject, monitor }
-}
-
-/** Simulates a plan. Returns undefined if the run passes or is void. */
-async function runPlan<State, Message extends Typed>(
-  attempt: Attempt<State, Message>,
-  plan: Plan,
-): Promise<FailedRun | undefined> {
-  return watched((watchdog) => {
-    const { subject, monitor } = monitoredSubject(attempt, watchdog)
-    const { violation, trace } = simulate(subject, plan)
-    if (violation === undefined || monitor.isVoid) return undefined
-
-    const finding = monitor.finding ?? describeViolation(attempt, monitor, violation)
-    return { plan, trace: trace.hash, violation, finding, watchdog }
-  })
-}
-
-/** Describes a violation that the simulator has found, and the monitor has not. */
-function describeViolation<State, Message extends Typed>(
-  { exercise }: Attempt<State, Message>,
-  monitor: Monitor<State, Message>,
-  { invariant, message }: Violation,
-): Finding {
-  const noAdvice = ''
-  if (invariant !== 'progress') return monitor.describe(invariant, message, noAdvice)
-
-  // The message has the form "nodes a, b made no progress …: a has …". Cut off the nodes' states at its end, because
-  // the report shows them in a shorter form.
-  const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
-
-  // The simulator may leave some nodes disconnected. The message then names the connected ones, and only their states
-  // can explain the stall.
-  const connected = /^nodes (.+?) made no progress/.exec(message)?.[1]?.split(', ')
-  const states = [...monitor.latestStates()].filter(([id]) => connected === undefined || connected.includes(id))
-  const hint = exercise.progressHint(new Map(states))
-
-  return monitor.describe(invariant, happened, `What to check: ${hint}`)
-}
-
 /** Returns the smallest plan with the same violation that is found within the limits. */
 async function shrinkPlan<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   subject: Subject,
   { plan, violation, watchdog }: FailedRun,
 ): Promise<Plan> {
-  // Shrinking plays many runs, and each needs a monitor of its own.
+  // Shrinking plays many runs with one subject, so each call of `play` must create a monitor of its own.
   const reusable: Subject = {
     ...subject,
     // Keep the shrinker from removing too many nodes: a solution need not work below the usual cluster sizes.

@@ -1,10 +1,13 @@
 import { choose, present, random, seeded, type Milliseconds, type NodeId } from 'synod/internal/core'
 import { jsonOf } from 'synod/internal/simulator'
 import { StepTape } from '../play/step-tape.ts'
-import type { Attempt, Environment, Failure, Finding, Participant, Scripted, Typed } from './exercise.ts'
+import type { Attempt, Environment, Failure, Participant, Scripted, Typed } from './exercise.ts'
 import { Monitor } from './monitor.ts'
 import { callText } from './step-text.ts'
 import type { Envelope, Filter, Phase, Script } from './script.ts'
+import { ScriptReport } from './script-report.ts'
+import { ScriptedMachine } from './scripted-machine.ts'
+import { ScriptedNetwork } from './scripted-network.ts'
 import { watched, type Watchdog } from './watchdog.ts'
 
 /**
@@ -12,14 +15,8 @@ import { watched, type Watchdog } from './watchdog.ts'
  * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes. `scripted` is that
  * scenario, and the interface `Script` has the commands that it can give.
  *
- * A monitor checks every step of the student's nodes. Three terms describe what can go wrong:
- *
- * - The monitor's `finding` is the first mistake, such as a vote that was not persisted.
- * - The monitor's `violation` is the first real damage: a broken invariant, such as two different decisions.
- * - A `Failure` is the report for the student: the finding, the script's notes, and a replay file.
- *
- * The script goes on after a finding, so that the report can show the damage that the mistake causes. It ends at a
- * violation. If the first thing to go wrong is a violation, that same object is also the finding.
+ * A monitor checks every step of the student's nodes. The script goes on after the first mistake (the monitor's
+ * `finding`), and ends at the first real damage (its `violation`), such as two different decisions.
  */
 export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
@@ -31,18 +28,6 @@ export async function runScript<State, Message extends Typed>(
 /** If the nodes exchange this many messages while no time passes, they are taken to be in an endless exchange. */
 const messagesWithoutPauseMax = 1000
 
-/** What the run keeps for each node. */
-interface Machine {
-  /** Undefined while the node is down. */
-  process: Participant | undefined
-  /** Each machine has its own clock, so that a script can let time pass at only some of them. */
-  now: Milliseconds
-  /** When each timer fires, by its name. */
-  readonly deadlines: Map<string, Milliseconds>
-  /** Its disk: what it has persisted, which outlives a crash. */
-  readonly records: unknown[]
-}
-
 /** A small cluster with virtual clocks, a network and disks, in which only the script makes things happen. */
 class ScriptedRun<State, Message extends Typed> implements Script<State, Message> {
   readonly nodes: readonly NodeId[]
@@ -50,26 +35,22 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   private readonly monitor: Monitor<State, Message>
   /** Records each event for the replay file: `step` describes an event, and `node` a node's state after it. */
   private readonly tape: StepTape
-  private readonly machines: ReadonlyMap<NodeId, Machine>
+  private readonly report: ScriptReport<State, Message>
+  private readonly network: ScriptedNetwork<Message>
+  private readonly machines: ReadonlyMap<NodeId, ScriptedMachine>
   /** The seed is fixed, so that a script always plays the same way. */
   private readonly generator = seeded(1)
-  private readonly notes: string[] = []
-  /** The keys are all messages sent so far. Each has a function that records its arrival on the tape. */
-  private readonly arrivalRecorders = new Map<Envelope<Message>, () => void>()
-  private inFlight: Envelope<Message>[] = []
   /** The function with which the current phase replaces each message that is sent, if it has one. */
   private alter: Phase<Message>['alter']
-  /** The report of the first finding, as of the moment at which it was found. */
-  private failure: Failure | undefined
 
   constructor(attempt: Attempt<State, Message>, size: number, watchdog: Watchdog) {
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, size)
     this.timeLimit = attempt.exercise.timeLimit
     this.monitor = new Monitor(attempt, watchdog)
     this.tape = new StepTape(`${attempt.exercise.name}-exercise`)
-    this.machines = new Map(
-      this.nodes.map((id) => [id, { process: undefined, now: 0, deadlines: new Map(), records: [] }]),
-    )
+    this.report = new ScriptReport(this.monitor, this.tape)
+    this.network = new ScriptedNetwork(this.tape)
+    this.machines = new Map(this.nodes.map((id) => [id, new ScriptedMachine()]))
   }
 
   play(scripted: Scripted<State, Message>): Failure | undefined {
@@ -81,36 +62,14 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
       const { finding } = this.monitor
       if (finding === undefined) throw error
 
-      this.recordUnstartedNodes()
-      this.failure ??= this.failureOf(finding)
+      this.report.afterException(finding, this.nodes)
     }
 
-    return this.failure === undefined ? undefined : this.withConsequence(this.failure)
-  }
-
-  /** The replay file must name every node, even if the script has failed before some were started. */
-  private recordUnstartedNodes(): void {
-    for (const id of this.nodes) {
-      if (!this.monitor.nodes.has(id)) this.tape.node(id, undefined)
-    }
-  }
-
-  /**
-   * If the script went on after the finding and reached a violation, this adds that part to the report and the replay.
-   */
-  private withConsequence(failure: Failure): Failure {
-    const { violation, finding } = this.monitor
-    if (violation === undefined || violation === finding) return failure
-
-    // `situation` holds the notes up to the finding.
-    const laterNotes = this.notes.slice(failure.situation.length)
-    const consequence = [...laterNotes, `${violation.happened} ${violation.advice}`]
-    return { ...failure, consequence, replay: this.failureOf(violation).replay }
+    return this.report.finish()
   }
 
   note(text: string): void {
-    this.notes.push(text)
-    this.tape.step(text)
+    this.report.note(text)
   }
 
   state(id: NodeId): State {
@@ -125,7 +84,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   sent<Type extends string>(from: NodeId, type: Type, to?: NodeId): Envelope<Extract<Message, { type: Type }>>[] {
-    return [...this.arrivalRecorders.keys()].filter(
+    const envelopes = this.network.allSent()
+    return envelopes.filter(
       (envelope): envelope is Envelope<Extract<Message, { type: Type }>> =>
         envelope.from === from && envelope.message.type === type && (to === undefined || envelope.to === to),
     )
@@ -139,10 +99,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   crash(id: NodeId): void {
-    const machine = this.machine(id)
-    machine.process = undefined
-    machine.deadlines.clear()
-    this.inFlight = this.inFlight.filter(({ to }) => to !== id)
+    this.machine(id).crash()
+    this.network.loseAllTo(id)
 
     this.tape.step(`${id} crashes`)
     // On the tape, a node without a state is down.
@@ -179,15 +137,13 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const machines = clocks.map((id) => this.machine(id))
     this.alter = alter
     // The messages in flight were sent unaltered, so a phase that alters messages begins without them.
-    if (alter !== undefined) this.inFlight = []
+    if (alter !== undefined) this.network.loseAll()
 
     let remaining = duration
     let isConditionMet = this.deliverInFlight(phase)
     while (!isConditionMet) {
-      // Advance the running clocks to the next timer, or to the end of the phase. Without timers, the minimum is
-      // Infinity.
-      const delays = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
-      const untilNextTimer = Math.min(...delays)
+      // Advance the running clocks to the next timer, or to the end of the phase if that comes first.
+      const untilNextTimer = Math.min(...machines.map((machine) => machine.untilNextTimer()))
       for (const machine of machines) machine.now += Math.min(untilNextTimer, remaining)
       if (untilNextTimer > remaining) break
 
@@ -215,19 +171,19 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
    * Delivers or loses the messages in flight, including those that their handlers send. Returns true as soon as `until`
    * holds, and false once no message is left.
    */
-  private deliverInFlight({ network, until }: Phase<Message>): boolean {
+  private deliverInFlight({ network: arrives, until }: Phase<Message>): boolean {
     for (let events = 0; events < messagesWithoutPauseMax; events++) {
       // A node's messages to itself arrive first, are never lost, and are handled before the phase may end.
-      const toSelf = this.inFlight.find(({ from, to }) => from === to)
+      const toSelf = this.network.findToSelf()
       if (toSelf !== undefined) {
         this.receive(toSelf)
         continue
       }
       if (until?.() === true) return true
 
-      const next = this.inFlight.shift()
+      const next = this.network.takeOldest()
       if (next === undefined) return false
-      if (network?.(next) === true) this.receive(next)
+      if (arrives?.(next) === true) this.receive(next)
     }
 
     return this.fail(
@@ -238,80 +194,56 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
   private receive(envelope: Envelope<Message>): void {
     const { from, to, message } = envelope
-    this.inFlight = this.inFlight.filter((other) => other !== envelope)
+    this.network.take(envelope)
     if (this.machine(to).process === undefined) return
 
     this.tape.step(callText({ id: to, handler: 'receive', argument: message, from }))
-    const recordArrival = this.arrivalRecorders.get(envelope)
-    recordArrival?.()
+    this.network.recordArrival(envelope)
     this.callHandler(to, (process) => process.receive(copy(message), from))
   }
 
   private fireTimers(id: NodeId): void {
-    const { deadlines, now } = this.machine(id)
-    for (const [timer, at] of deadlines) {
-      if (at > now) continue
-
-      deadlines.delete(timer)
+    this.machine(id).fireDueTimers((timer) => {
       this.tape.step(callText({ id, handler: 'timeout', argument: timer }))
       this.callHandler(id, (process) => process.timeout(timer))
-    }
+    })
   }
 
   private boot(id: NodeId): void {
     const machine = this.machine(id)
     machine.process = this.monitor.make(this.environment(id, machine), this.nodes)
-    for (const record of machine.records) machine.process.restore(record)
+    for (const record of machine.disk) machine.process.restore(record)
     this.callHandler(id, (process) => process.start())
   }
 
-  /**
-   * Calls a node's handler, and then looks at the monitor. The first finding is saved as the failure, while the notes
-   * and the tape still end at that moment. A violation throws, which ends the script.
-   */
+  /** Calls a node's handler, and records the result. After a violation, it throws to end the script. */
   private callHandler(id: NodeId, call: (process: Participant) => unknown): void {
     call(present(this.machine(id).process, `${id} is up`))
 
-    const { finding, violation, nodes } = this.monitor
+    const { violation, nodes } = this.monitor
     this.tape.node(id, nodes.get(id))
-    if (finding !== undefined && this.failure === undefined) {
-      this.failure = this.failureOf(finding)
-      if (finding !== violation) this.tape.step(`The mistake: ${finding.happened}`)
-    }
-
+    this.report.afterStep()
     if (violation !== undefined) throw new Error(violation.happened)
   }
 
-  private failureOf(finding: Finding): Failure {
-    const replay = this.tape.file({ property: finding.name, text: finding.happened })
-    return { ...finding, situation: [...this.notes], consequence: [], replay }
-  }
-
-  private machine(id: NodeId): Machine {
+  private machine(id: NodeId): ScriptedMachine {
     return present(this.machines.get(id), `${id} is a node`)
   }
 
   /** The `env` through which a node sends, persists and sets timers. */
-  private environment(id: NodeId, machine: Machine): Environment {
+  private environment(id: NodeId, machine: ScriptedMachine): Environment {
     const send = (to: NodeId, content: unknown): void => {
       const original = content as Message
-      const message = copy(this.alter?.(original) ?? original)
-      const envelope = { from: id, to, message }
-      this.arrivalRecorders.set(envelope, this.tape.sent(id, to, message))
-      this.inFlight.push(envelope)
+      this.network.send({ from: id, to, message: copy(this.alter?.(original) ?? original) })
     }
 
     return {
       self: id,
       send,
       sendAhead: send,
-      persist: (record) => void machine.records.push(copy(record)),
-      setTimer: (timer, min, max) => {
-        const delay = Math.ceil(min + random(this.generator) * (max - min))
-        // A timer takes at least 1 ms. Otherwise one that keeps setting itself would stop the time from passing.
-        machine.deadlines.set(timer, machine.now + Math.max(1, delay))
-      },
-      clearTimer: (timer) => void machine.deadlines.delete(timer),
+      persist: (record) => void machine.disk.push(copy(record)),
+      setTimer: (timer, min, max) => machine.setTimer(timer, Math.ceil(min + random(this.generator) * (max - min))),
+      clearTimer: (timer) => machine.clearTimer(timer),
       choose: (alternatives) => choose(this.generator, alternatives),
       now: () => machine.now,
       // The monitor records decisions.

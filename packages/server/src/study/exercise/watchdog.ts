@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { createContext, Script } from 'node:vm'
 import { forbidNondeterminism } from '../nondeterminism.ts'
-import { Misuse } from './monitored-node.ts'
+import { Misuse } from './misuse.ts'
 
 /** Ctrl-C stopped a check. */
 export class Interrupted extends Error {

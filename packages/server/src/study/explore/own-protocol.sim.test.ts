@@ -55,7 +55,15 @@ async function firstSimulatedViolation(file: string): Promise<string | undefined
   return undefined
 }
 
-/** Writes a copy of the example that runs this statement in its handler for client requests. */
+/**
+ * Writes a copy of the example that runs this statement first in its handler for client requests:
+ *
+ *     request(request: Request): void {
+ *       STATEMENT
+ *       // Reads go through the log too, because this node's own values may be stale.
+ *       this.env.send(this.leader, { type: 'forward', request })
+ *     }
+ */
 function withStatementInRequest(statement: string): string {
   const commentInHandler = '// Reads go through'
   return exampleWithReplacement(commentInHandler, `${statement} ${commentInHandler}`)
@@ -71,6 +79,7 @@ test('a correct log passes both, and the model checker states its bounds', async
 
 test.each([
   {
+    // A node responds to a read from its own values, instead of forwarding it to the leader.
     bug: 'a stale read',
     plant: () =>
       withStatementInRequest(
@@ -78,6 +87,7 @@ test.each([
       ),
   },
   {
+    // The leader no longer checks whether its log already has a forwarded request.
     bug: 'a command that is applied twice',
     plant: () => exampleWithReplacement('log.some(({ id }) => id === request.id)', 'false'),
   },
@@ -99,6 +109,7 @@ test.each([
 })
 
 test('a log that never responds makes no progress', async () => {
+  // In the example's `apply`, this text begins the part that computes the result and responds to the client.
   const returnsBeforeResponding = exampleWithReplacement('const value =', 'return; const value =')
 
   expect(await firstSimulatedViolation(returnsBeforeResponding)).toBe('progress')

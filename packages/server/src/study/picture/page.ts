@@ -12,7 +12,9 @@
  * user points at a box, a line (the "route") shows the longest partial linearization that contains the call: a valid
  * order of some of the calls. A click pins the call, so that its route stays while the pointer moves on.
  *
- * Throughout, a call's ID is its index in `drawing.calls`.
+ * There are three main parts. `layOutCalls` computes where the boxes go, `Chart` draws them and handles the user's
+ * input, and `CallDetails` shows the route and the panel for one call. Throughout, a call's ID is its index
+ * in `drawing.calls`.
  */
 import type { Drawing, DrawnCall, Partial as PartialLinearization } from 'synod/internal/history'
 
@@ -69,7 +71,134 @@ interface InstantColumns {
 /** For each instant and each lane, the IDs of the calls that begin or end there, in the order in which they began. */
 type CallsByInstant = Map<number, Map<number, number[]>>
 
-/** One history: its lanes, the visible boxes, and the details of the selected one. */
+/** Where the calls of one partition are drawn. */
+interface Layout {
+  readonly boxes: readonly Box[]
+  /** The lane that each row shows, as an index into `drawing.lanes`. */
+  readonly lanes: readonly number[]
+  readonly width: number
+}
+
+// Layout
+
+/**
+ * Computes the position of every box in a partition, or in all partitions if it is undefined.
+ *
+ * The horizontal axis is not to scale: it shows only the order of the instants at which calls begin or end. An instant
+ * normally gets one column. But if one call of a client ends at the instant at which its next call begins, the two
+ * boxes would overlap, so that instant gets a column for each of them. Here, that is the instant 5:
+ *
+ *     instant    1    5    5    90
+ *     client a   [----]    [----]     a call from 1 to 5, and one from 5 to 90
+ *     client b   [---------]          a call from 1 to 5
+ */
+function layOutCalls(drawing: Drawing, partition: string | undefined, columnWidth: number): Layout {
+  const shownCalls = drawing.calls.flatMap((call, id) =>
+    partition === undefined || call.partition === partition ? [id] : [],
+  )
+  const callsAt = callsByInstantAndLane(drawing, shownCalls)
+  const { columnsAt, endOfColumns } = assignColumns(callsAt, columnWidth)
+
+  // A call with an unknown outcome never ends, so its box extends beyond the last instant, up to here.
+  const openEnd = endOfColumns + columnWidth + openEndOverhang
+
+  const usedLanes = new Set(shownCalls.map((id) => callOf(drawing, id).lane))
+  const lanes = [...usedLanes].toSorted((a, b) => compareLanes(drawing, a, b))
+  const rowOfLane = new Map(lanes.map((lane, row) => [lane, row]))
+
+  const boxes = shownCalls.map((id) => {
+    const { from, to, lane } = callOf(drawing, id)
+
+    // Returns the x coordinate of the column in which this call starts or ends. A lane's calls take an instant's columns
+    // in order. If the last of them ends at the instant, it reaches across the spare columns, like client b's above.
+    const columnLeft = (instant: number, edge: 'start' | 'end'): number => {
+      const { left, count } = columnsAt.get(instant) ?? { left: marginLeft, count: 1 }
+      const callsInLane = callsAt.get(instant)?.get(lane) ?? []
+      const isLastToEnd = edge === 'end' && callsInLane.at(-1) === id
+      const column = isLastToEnd ? count - 1 : callsInLane.indexOf(id)
+      return left + columnWidth * column
+    }
+
+    const left = columnLeft(from, 'start')
+    const right = to === undefined ? openEnd : columnLeft(to, 'end') + columnWidth * lastColumnShare
+    return { call: id, row: rowOfLane.get(lane) ?? 0, left, right }
+  })
+
+  return { boxes, lanes, width: openEnd + marginRight }
+}
+
+function callsByInstantAndLane(drawing: Drawing, calls: readonly number[]): CallsByInstant {
+  const byInstant: CallsByInstant = new Map()
+  for (const id of calls.toSorted((a, b) => callOf(drawing, a).from - callOf(drawing, b).from || a - b)) {
+    const { from, to, lane } = callOf(drawing, id)
+    // The set lists a call only once if it has no end, or ends at the instant at which it begins.
+    for (const instant of new Set([from, to ?? from])) {
+      const byLane = byInstant.get(instant) ?? new Map<number, number[]>()
+      byLane.set(lane, [...(byLane.get(lane) ?? []), id])
+      byInstant.set(instant, byLane)
+    }
+  }
+  return byInstant
+}
+
+/** From left to right, gives each instant as many columns as its busiest lane needs. */
+function assignColumns(
+  callsAt: CallsByInstant,
+  columnWidth: number,
+): { columnsAt: Map<number, InstantColumns>; endOfColumns: number } {
+  const columnsAt = new Map<number, InstantColumns>()
+  let left = marginLeft
+  for (const [instant, callsByLane] of [...callsAt].toSorted(([a], [b]) => a - b)) {
+    const count = Math.max(...[...callsByLane.values()].map(({ length }) => length))
+    columnsAt.set(instant, { left, count })
+    left += columnWidth * count
+  }
+  return { columnsAt, endOfColumns: left }
+}
+
+/** Orders two lanes by their clients' names if both are numbers, and otherwise by the clients' first operations. */
+function compareLanes({ lanes }: Drawing, a: number, b: number): number {
+  const difference = Number(lanes[a]) - Number(lanes[b])
+  return Number.isNaN(difference) ? a - b : difference
+}
+
+/**
+ * The call to which a key moves the focus, or undefined for any other key. Left and right follow the time in one lane.
+ * Up and down go to the nearest operation of the next lane.
+ */
+function focusTargetOf(boxes: readonly Box[], key: string, current: number): number | undefined {
+  const focusedBox = boxes.find(({ call }) => call === current)
+  if (focusedBox === undefined) return undefined
+
+  const boxesInRow = (row: number): Box[] => boxes.filter((box) => box.row === row)
+  const sameRow = boxesInRow(focusedBox.row)
+  const position = sameRow.indexOf(focusedBox)
+
+  // At the edge of the chart, the focus stays where it is.
+  switch (key) {
+    case 'ArrowLeft':
+      return (sameRow[position - 1] ?? focusedBox).call
+    case 'ArrowRight':
+      return (sameRow[position + 1] ?? focusedBox).call
+    case 'Home':
+      return (sameRow[0] ?? focusedBox).call
+    case 'End':
+      return (sameRow.at(-1) ?? focusedBox).call
+    case 'ArrowUp':
+    case 'ArrowDown': {
+      const nextRow = boxesInRow(focusedBox.row + (key === 'ArrowUp' ? -1 : 1))
+      const distance = (box: Box): number => Math.abs(box.left - focusedBox.left)
+      const [nearest] = nextRow.toSorted((a, b) => distance(a) - distance(b))
+      return (nearest ?? focusedBox).call
+    }
+    default:
+      return undefined
+  }
+}
+
+// The chart
+
+/** One history. The chart draws the boxes in view, and handles scrolling, zooming, the pointer and the keyboard. */
 class Chart {
   private readonly drawing: Drawing
   private readonly scroller: HTMLElement
@@ -77,15 +206,11 @@ class Chart {
   private readonly svg: SVGSVGElement
   private readonly backdrop: SVGGElement
   private readonly boxLayer: SVGGElement
-  private readonly route: SVGGElement
-  /** The panel with the details of an operation. */
-  private readonly detailsPanel: HTMLElement
+  private readonly details: CallDetails
   /** The boxes that are currently drawn, by call. */
   private readonly drawnBoxes = new Map<number, SVGGElement>()
   /** The position of every call in the shown partition, whether it is in view or not. */
-  private boxes: Box[] = []
-  /** The lane that each row shows, as an index into `drawing.lanes`. */
-  private shownLanes: number[] = []
+  private boxes: readonly Box[] = []
   /** The partition that is shown, or undefined for all of them. */
   private partition: string | undefined
   /** An index into `columnWidths`. */
@@ -94,10 +219,6 @@ class Chart {
   private focusedCall: number | undefined
   /** The call whose details stay on display while the pointer moves. */
   private pinnedCall: number | undefined
-  /** The call whose details are on display. */
-  private detailedCall: number | undefined
-  /** The calls of the displayed partial linearization. */
-  private callsOnRoute: ReadonlySet<number> = new Set()
 
   constructor(section: HTMLElement, drawing: Drawing) {
     this.drawing = drawing
@@ -111,10 +232,7 @@ class Chart {
 
     this.backdrop = appendSvg(this.svg, 'g')
     this.boxLayer = appendSvg(this.svg, 'g')
-    this.route = appendSvg(this.svg, 'g', { class: 'route', 'aria-hidden': 'true' })
-
-    this.detailsPanel = appendElement(section, 'div', 'tip')
-    this.detailsPanel.setAttribute('role', 'status')
+    this.details = new CallDetails(section, this.svg, drawing)
 
     this.scroller.addEventListener('scroll', () => requestAnimationFrame(() => this.drawVisibleBoxes()))
     this.svg.addEventListener('keydown', (event) => this.onKey(event))
@@ -127,7 +245,7 @@ class Chart {
     this.pinnedCall = undefined
     this.layOut()
 
-    const blocked = this.boxes.find(({ call }) => this.callById(call).mark === 'blocked')
+    const blocked = this.boxes.find(({ call }) => callOf(this.drawing, call).mark === 'blocked')
     this.focusedCall = (blocked ?? this.boxes[0])?.call
     this.showDetails(blocked?.call)
 
@@ -167,64 +285,21 @@ class Chart {
     return Number(this.svg.getAttribute('width'))
   }
 
-  private callById(id: number): DrawnCall {
-    const call = this.drawing.calls[id]
-    if (call === undefined) throw new RangeError(`there is no operation ${id}`)
-    return call
-  }
-
-  // Layout
-
-  /**
-   * Computes the position of every box. The horizontal axis is not to scale: it shows only the order of the instants at
-   * which calls begin or end. An instant normally gets one column. But if one call of a client ends at the instant at
-   * which its next call begins, the two boxes would overlap, so that instant gets a column for each of them.
-   */
+  /** Positions the boxes for the current partition and zoom level. */
   private layOut(): void {
-    const shownCalls = this.drawing.calls.flatMap((call, id) =>
-      this.partition === undefined || call.partition === this.partition ? [id] : [],
-    )
-    const columnWidth = columnWidths[this.zoom] ?? 16
-    const callsAt = this.callsByInstantAndLane(shownCalls)
-    const { columnsAt, endOfColumns } = assignColumns(callsAt, columnWidth)
-
-    // A call with an unknown outcome never ends, so its box extends beyond the last instant, up to here.
-    const openEnd = endOfColumns + columnWidth + openEndOverhang
-
-    const lanes = new Set(shownCalls.map((id) => this.callById(id).lane))
-    this.shownLanes = [...lanes].toSorted((a, b) => this.compareLanes(a, b))
-    const rowOfLane = new Map(this.shownLanes.map((lane, row) => [lane, row]))
-
-    this.boxes = shownCalls.map((id) => {
-      const { from, to, lane } = this.callById(id)
-
-      // Returns the x coordinate of the column in which this call starts or ends. Suppose that an instant has three
-      // columns, and this lane has two calls there. They take the first and the second column. But if the second call
-      // ends at that instant, it takes the third, so that its box reaches across the spare column.
-      const columnLeft = (instant: number, edge: 'start' | 'end'): number => {
-        const { left, count } = columnsAt.get(instant) ?? { left: marginLeft, count: 1 }
-        const callsInLane = callsAt.get(instant)?.get(lane) ?? []
-        const isLastToEnd = edge === 'end' && callsInLane.at(-1) === id
-        const column = isLastToEnd ? count - 1 : callsInLane.indexOf(id)
-        return left + columnWidth * column
-      }
-
-      const left = columnLeft(from, 'start')
-      const right = to === undefined ? openEnd : columnLeft(to, 'end') + columnWidth * lastColumnShare
-      return { call: id, row: rowOfLane.get(lane) ?? 0, left, right }
-    })
-
-    this.drawLanes(openEnd + marginRight)
+    const layout = layOutCalls(this.drawing, this.partition, columnWidths[this.zoom] ?? 16)
+    this.boxes = layout.boxes
+    this.drawLanes(layout)
   }
 
   /** Replaces everything that is drawn with empty lanes. `drawVisibleBoxes` then fills them. */
-  private drawLanes(width: number): void {
-    const height = Math.max(1, this.shownLanes.length) * laneHeight
+  private drawLanes({ lanes, width }: Layout): void {
+    const height = Math.max(1, lanes.length) * laneHeight
     setAttributes(this.svg, { width: String(width), height: String(height) })
 
     this.clientNames.replaceChildren()
     this.backdrop.replaceChildren()
-    for (const [row, lane] of this.shownLanes.entries()) {
+    for (const [row, lane] of lanes.entries()) {
       appendElement(this.clientNames, 'div', 'name').textContent = this.drawing.lanes[lane] ?? ''
       const line = { x1: '0', x2: String(width), y1: String(centerYOf(row)), y2: String(centerYOf(row)) }
       appendSvg(this.backdrop, 'line', { ...line, class: 'lane' })
@@ -235,26 +310,6 @@ class Chart {
 
     // The client names stay fixed at the left edge. This padding keeps the browser from scrolling a box behind them.
     this.scroller.style.scrollPaddingLeft = `${this.clientNames.offsetWidth}px`
-  }
-
-  private callsByInstantAndLane(calls: readonly number[]): CallsByInstant {
-    const byInstant: CallsByInstant = new Map()
-    for (const id of calls.toSorted((a, b) => this.callById(a).from - this.callById(b).from || a - b)) {
-      const { from, to, lane } = this.callById(id)
-      // The set lists a call only once if it has no end, or ends at the instant at which it begins.
-      for (const instant of new Set([from, to ?? from])) {
-        const byLane = byInstant.get(instant) ?? new Map<number, number[]>()
-        byLane.set(lane, [...(byLane.get(lane) ?? []), id])
-        byInstant.set(instant, byLane)
-      }
-    }
-    return byInstant
-  }
-
-  /** Orders two lanes by their clients' names if both are numbers, and otherwise by the clients' first operations. */
-  private compareLanes(a: number, b: number): number {
-    const difference = Number(this.drawing.lanes[a]) - Number(this.drawing.lanes[b])
-    return Number.isNaN(difference) ? a - b : difference
   }
 
   // Drawing the boxes
@@ -278,7 +333,7 @@ class Chart {
   }
 
   private drawBox(box: Box): SVGGElement {
-    const call = this.callById(box.call)
+    const call = callOf(this.drawing, box.call)
     const group = appendSvg(this.boxLayer, 'g', {
       class: this.classOf(box.call),
       role: 'button',
@@ -287,18 +342,7 @@ class Chart {
       'aria-pressed': String(box.call === this.pinnedCall),
     })
 
-    const top = centerYOf(box.row) - boxHeight / 2
-    const bottom = top + boxHeight
-    const { left, right } = box
-    // If the call's outcome is unknown, the outline is not closed (Z), so the box stays open on the right.
-    const closing = call.to === undefined ? '' : ' Z'
-    appendSvg(group, 'path', {
-      class: 'box',
-      d: `M ${right} ${top} H ${left} V ${bottom} H ${right}${closing}`,
-    })
-
-    const text = appendSvg(group, 'text', { x: String(left + captionOffset.x), y: String(top + captionOffset.y) })
-    text.textContent = captionOf(call, right - left)
+    appendOutlineAndCaption(group, box, call)
 
     group.addEventListener('pointerenter', () => {
       if (this.pinnedCall === undefined) this.showDetails(box.call)
@@ -314,10 +358,14 @@ class Chart {
   }
 
   private classOf(id: number): string {
-    const { outcome, mark = '' } = this.callById(id)
-    const routeClass = this.callsOnRoute.has(id) ? ' placed' : ''
-    const detailsClass = id === this.detailedCall ? ' pointed' : ''
-    return `call ${outcome} ${mark}${routeClass}${detailsClass}`
+    const { outcome, mark = '' } = callOf(this.drawing, id)
+    return `call ${outcome} ${mark}${this.details.highlightOf(id)}`
+  }
+
+  /** Shows the details of a call, or of none, and updates the highlights of the boxes to match. */
+  private showDetails(id: number | undefined): void {
+    this.details.show(id, this.boxes)
+    for (const [call, element] of this.drawnBoxes) element.setAttribute('class', this.classOf(call))
   }
 
   // Pinning and the keyboard focus
@@ -337,7 +385,7 @@ class Chart {
     const current = this.focusedCall
     if (current === undefined) return
 
-    const target = this.focusTargetOf(event.key, current)
+    const target = focusTargetOf(this.boxes, event.key, current)
     if (target !== undefined) {
       this.focusCall(target)
     } else if (event.key === 'Enter' || event.key === ' ') {
@@ -350,40 +398,6 @@ class Chart {
     }
 
     event.preventDefault()
-  }
-
-  /**
-   * The call to which a key moves the focus, or undefined for any other key. Left and right follow the time in one
-   * lane. Up and down go to the nearest operation of the next lane.
-   */
-  private focusTargetOf(key: string, current: number): number | undefined {
-    const focusedBox = this.boxes.find(({ call }) => call === current)
-    if (focusedBox === undefined) return undefined
-
-    const boxesInRow = (row: number): Box[] => this.boxes.filter((box) => box.row === row)
-    const sameRow = boxesInRow(focusedBox.row)
-    const position = sameRow.indexOf(focusedBox)
-
-    // At the edge of the chart, the focus stays where it is.
-    switch (key) {
-      case 'ArrowLeft':
-        return (sameRow[position - 1] ?? focusedBox).call
-      case 'ArrowRight':
-        return (sameRow[position + 1] ?? focusedBox).call
-      case 'Home':
-        return (sameRow[0] ?? focusedBox).call
-      case 'End':
-        return (sameRow.at(-1) ?? focusedBox).call
-      case 'ArrowUp':
-      case 'ArrowDown': {
-        const nextRow = boxesInRow(focusedBox.row + (key === 'ArrowUp' ? -1 : 1))
-        const distance = (box: Box): number => Math.abs(box.left - focusedBox.left)
-        const [nearest] = nextRow.toSorted((a, b) => distance(a) - distance(b))
-        return (nearest ?? focusedBox).call
-      }
-      default:
-        return undefined
-    }
   }
 
   /** Gives a call the keyboard focus, and scrolls to it. */
@@ -404,40 +418,60 @@ class Chart {
     element?.focus({ preventScroll: true })
     this.reveal()
   }
+}
 
-  // The details panel and the route
+/** The details of one call: a panel below the chart, and the route through the chart. */
+class CallDetails {
+  private readonly drawing: Drawing
+  private readonly route: SVGGElement
+  private readonly panel: HTMLElement
+  private shownCall: number | undefined
+  private callsOnRoute: ReadonlySet<number> = new Set()
+
+  constructor(section: HTMLElement, svg: SVGSVGElement, drawing: Drawing) {
+    this.drawing = drawing
+    this.route = appendSvg(svg, 'g', { class: 'route', 'aria-hidden': 'true' })
+    this.panel = appendElement(section, 'div', 'tip')
+    this.panel.setAttribute('role', 'status')
+  }
 
   /**
-   * Shows the details of a call: the best partial linearization that contains it, and the states around it. With
-   * undefined, it shows the instructions instead.
+   * Shows the best partial linearization that contains a call, and the states around the call. With undefined, it shows
+   * the instructions instead.
    */
-  private showDetails(id: number | undefined): void {
+  show(id: number | undefined, boxes: readonly Box[]): void {
     this.route.replaceChildren()
-    this.detailsPanel.replaceChildren()
-    const partial = id === undefined ? undefined : this.partialFor(this.callById(id))
+    this.panel.replaceChildren()
+    const partial = id === undefined ? undefined : this.partialFor(callOf(this.drawing, id))
 
-    this.detailedCall = id
+    this.shownCall = id
     this.callsOnRoute = new Set(partial?.order)
-    for (const [call, element] of this.drawnBoxes) element.setAttribute('class', this.classOf(call))
 
     if (id === undefined) {
-      this.detailsPanel.textContent =
+      this.panel.textContent =
         'Point at an operation to see the best partial linearization through it; click or Enter pins it.'
       return
     }
 
-    if (partial !== undefined) this.drawRoute(partial)
-    this.fillDetailsPanel(id, partial)
+    if (partial !== undefined) this.drawRoute(partial, boxes)
+    this.fillPanel(id, partial)
+  }
+
+  /** The CSS classes that a call's box has because of the current details. Each begins with a space. */
+  highlightOf(id: number): string {
+    const routeClass = this.callsOnRoute.has(id) ? ' placed' : ''
+    const shownClass = id === this.shownCall ? ' pointed' : ''
+    return `${routeClass}${shownClass}`
   }
 
   /** Describes a call, and its place in the partial linearization that is drawn for it. */
-  private fillDetailsPanel(id: number, partial: PartialLinearization | undefined): void {
-    const call = this.callById(id)
-    const title = appendElement(this.detailsPanel, 'p', 'title')
+  private fillPanel(id: number, partial: PartialLinearization | undefined): void {
+    const call = callOf(this.drawing, id)
+    const title = appendElement(this.panel, 'p', 'title')
     title.textContent = `${signOf(call) ?? ''} ${labelOf(call, this.drawing)}`.trim()
 
     const position = partial?.order.indexOf(id) ?? -1
-    const list = appendElement(this.detailsPanel, 'dl')
+    const list = appendElement(this.panel, 'dl')
     if (partial === undefined || position < 0) {
       const longest =
         partial === undefined
@@ -474,13 +508,13 @@ class Chart {
     return stateIndex === undefined ? '' : (this.drawing.states[stateIndex] ?? '')
   }
 
-  private drawRoute({ order }: PartialLinearization): void {
-    const boxes = new Map(this.boxes.map((box) => [box.call, box]))
+  private drawRoute({ order }: PartialLinearization, boxes: readonly Box[]): void {
+    const boxByCall = new Map(boxes.map((box) => [box.call, box]))
 
     // Each point lies to the right of the one before it, so that the line shows the order.
     let previousX = 0
     const points = order.flatMap((call, i) => {
-      const box = boxes.get(call)
+      const box = boxByCall.get(call)
       if (box === undefined) return []
 
       const nearStartOfBox = Math.min(box.left + 6, box.right)
@@ -498,19 +532,23 @@ class Chart {
   }
 }
 
-/** From left to right, gives each instant as many columns as its busiest lane needs. */
-function assignColumns(
-  callsAt: CallsByInstant,
-  columnWidth: number,
-): { columnsAt: Map<number, InstantColumns>; endOfColumns: number } {
-  const columnsAt = new Map<number, InstantColumns>()
-  let left = marginLeft
-  for (const [instant, callsByLane] of [...callsAt].toSorted(([a], [b]) => a - b)) {
-    const count = Math.max(...[...callsByLane.values()].map(({ length }) => length))
-    columnsAt.set(instant, { left, count })
-    left += columnWidth * count
-  }
-  return { columnsAt, endOfColumns: left }
+// The look of one call
+
+function callOf({ calls }: Drawing, id: number): DrawnCall {
+  const call = calls[id]
+  if (call === undefined) throw new RangeError(`there is no operation ${id}`)
+  return call
+}
+
+function appendOutlineAndCaption(group: SVGGElement, { row, left, right }: Box, call: DrawnCall): void {
+  const top = centerYOf(row) - boxHeight / 2
+  const bottom = top + boxHeight
+  // If the call's outcome is unknown, the outline is not closed (Z), so the box stays open on the right.
+  const closing = call.to === undefined ? '' : ' Z'
+  appendSvg(group, 'path', { class: 'box', d: `M ${right} ${top} H ${left} V ${bottom} H ${right}${closing}` })
+
+  const text = appendSvg(group, 'text', { x: String(left + captionOffset.x), y: String(top + captionOffset.y) })
+  text.textContent = captionOf(call, right - left)
 }
 
 /** The symbol for a call's mark, or else for its outcome. A plain successful call has none. */
@@ -545,6 +583,8 @@ function centerYOf(row: number): number {
   return row * laneHeight + laneHeight / 2
 }
 
+// Creating elements
+
 function appendDefinition(list: HTMLElement, term: string, description: string): void {
   appendElement(list, 'dt').textContent = term
   appendElement(list, 'dd').textContent = description
@@ -575,6 +615,8 @@ function appendSvg<Name extends keyof SVGElementTagNameMap>(
 function setAttributes(element: Element, attributes: Readonly<Record<string, string>>): void {
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value)
 }
+
+// The page
 
 /** Adds one history to the page: its verdict, its controls and its chart. */
 function mount(main: HTMLElement, { heading, text, outcome, drawing }: Picture): Chart {

@@ -112,20 +112,29 @@ const heading = (page: Page): Promise<string | null> => page.locator('h1').textC
  * fit: the pager is off screen, the picture is too low or too wide, or a quorum's outline crosses a member's caption.
  */
 const playSteps = `(async () => {
-  const misfits = []
   const box = (selector) => document.querySelector(selector).getBoundingClientRect()
-  // Tests a point every 10 units along the outline.
+
+  const fitsOnScreen = () => {
+    const { scrollWidth, clientWidth } = document.querySelector('.picture')
+    const isPagerVisible = box('.pager').bottom <= innerHeight
+    const isTallEnough = box('.comparison, .picture').height >= 300
+    return isPagerVisible && isTallEnough && scrollWidth <= clientWidth
+  }
+
+  // One point for every 10 units of the outline's length, in screen coordinates.
+  const pointsAlong = (outline) =>
+    Array.from({ length: outline.getTotalLength() / 10 }, (_, i) => outline.getPointAtLength(10 * i))
+      .map((point) => point.matrixTransform(outline.getScreenCTM()))
+  const isInside = ({ x, y }, { left, right, top, bottom }) => left < x && x < right && top + 1 < y && y < bottom - 1
   const crossesCaption = (outline) => {
     const captions = [...outline.parentNode.querySelectorAll('.member .state')].map((text) => text.getBoundingClientRect())
-    return Array.from({ length: outline.getTotalLength() / 10 }, (_, i) => outline.getPointAtLength(10 * i))
-      .map((point) => point.matrixTransform(outline.getScreenCTM()))
-      .some(({ x, y }) => captions.some(({ left, right, top, bottom }) => left < x && x < right && top + 1 < y && y < bottom - 1))
+    return pointsAlong(outline).some((point) => captions.some((caption) => isInside(point, caption)))
   }
+
+  const misfits = []
   while (document.querySelector('.quiz') === null) {
-    const { scrollWidth, clientWidth } = document.querySelector('.picture')
-    const fits = box('.pager').bottom <= innerHeight && box('.comparison, .picture').height >= 300 && scrollWidth <= clientWidth
     const outlines = [...document.querySelectorAll('.ring > :is(.quorum-0, .quorum-1)')]
-    if (!fits || outlines.some(crossesCaption)) misfits.push(document.querySelector('h1').textContent)
+    if (!fitsOnScreen() || outlines.some(crossesCaption)) misfits.push(document.querySelector('h1').textContent)
     document.querySelector('.pager .primary').click()
     await new Promise((done) => setTimeout(done))
   }

@@ -8,21 +8,7 @@ import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
  * the recording would be larger than `bytesMax`.
  */
 export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape | null {
-  const changes: Tape['changes'][number][] = []
-  const messages: TapedMessage[] = []
-  // Each node's last recorded state as JSON, or undefined if the node is down.
-  const lastStateJson = new Map<NodeId, string | undefined>()
-  // An incarnation is one life of a node, between a start and a crash. This is the last one seen for each node.
-  const lastIncarnation = new Map<NodeId, number | undefined>()
-  // Once this is negative, the run still goes on to its end, but nothing more is recorded.
-  let bytesLeft = bytesMax
-
-  // While a restarted node reads its disk, the simulator still reports its state from before the crash. The tape must
-  // show the node as down until its new incarnation reports.
-  const isFromBeforeCrash = (id: NodeId, incarnation: number | undefined): boolean => {
-    const isDown = lastStateJson.get(id) === undefined
-    return isDown && incarnation !== undefined && incarnation === lastIncarnation.get(id)
-  }
+  const recorder = new TapeRecorder(bytesMax)
 
   // The callbacks below read the simulated time from the run. But they are first called before `beginRun` has returned
   // the run, so until then a stand-in supplies the time 0.
@@ -30,37 +16,72 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
   const runOptions = {}
   const run = beginRun(subject, plan, runOptions, {
     sent({ from, to, bytes, arrivals: [arrives], fate }) {
-      if (bytesLeft < 0) return
+      if (recorder.isFull) return
 
       // A lost message has no time of arrival. A corrupted one is shown as lost too, because its receiver discards it.
       const content = contentOf(bytes) ?? null
-      const message = { from, to, sent: clock.now, arrives: fate === 'damaged' ? undefined : arrives, content }
-      bytesLeft -= JSON.stringify(message).length
-      messages.push(message)
+      recorder.addMessage({ from, to, sent: clock.now, arrives: fate === 'damaged' ? undefined : arrives, content })
     },
-    // `node` is undefined if the node has gone down.
     changed(id, node) {
-      if (bytesLeft < 0) return
-
-      if (node !== undefined) {
-        const { incarnation } = node as { readonly incarnation?: number }
-        if (isFromBeforeCrash(id, incarnation)) return
-        lastIncarnation.set(id, incarnation)
-      }
-
-      const stateJson = node === undefined ? undefined : nodeText(node as VisibleNode)
-      if (lastStateJson.get(id) === stateJson) return
-
-      lastStateJson.set(id, stateJson)
-      bytesLeft -= stateJson?.length ?? 0
-      const at = clock.now
-      changes.push(stateJson === undefined ? { at, id } : { at, id, node: JSON.parse(stateJson) as TapedNode })
+      if (!recorder.isFull) recorder.addState(clock.now, id, node as RunningNode | undefined)
     },
   })
   clock = run
 
+  // The run goes on to its end, even once the recorder is full.
   const { trace, violation, simulated: end } = run.outcome()
-  return bytesLeft < 0 ? null : { trace: trace.hash, violation, end, changes, messages }
+  const { changes, messages, isFull } = recorder
+  return isFull ? null : { trace: trace.hash, violation, end, changes, messages }
+}
+
+/** An incarnation is one life of a node, between a start and a crash. */
+type RunningNode = VisibleNode & { readonly incarnation?: number }
+
+/** Collects the messages and the changes of state for a tape, and keeps track of their size as JSON. */
+class TapeRecorder {
+  readonly changes: Tape['changes'][number][] = []
+  readonly messages: TapedMessage[] = []
+  /** Each node's last recorded state as JSON, or undefined if the node is down. */
+  private readonly lastStateJson = new Map<NodeId, string | undefined>()
+  private readonly lastIncarnation = new Map<NodeId, number | undefined>()
+  private bytesLeft: number
+
+  constructor(bytesMax: number) {
+    this.bytesLeft = bytesMax
+  }
+
+  get isFull(): boolean {
+    return this.bytesLeft < 0
+  }
+
+  addMessage(message: TapedMessage): void {
+    this.bytesLeft -= JSON.stringify(message).length
+    this.messages.push(message)
+  }
+
+  /** Records a node's state, unless it is the same as the last time. `node` is undefined if the node has gone down. */
+  addState(at: number, id: NodeId, node: RunningNode | undefined): void {
+    if (node !== undefined) {
+      if (this.isFromBeforeCrash(id, node)) return
+      this.lastIncarnation.set(id, node.incarnation)
+    }
+
+    const stateJson = node === undefined ? undefined : nodeText(node)
+    if (this.lastStateJson.get(id) === stateJson) return
+
+    this.lastStateJson.set(id, stateJson)
+    this.bytesLeft -= stateJson?.length ?? 0
+    this.changes.push(stateJson === undefined ? { at, id } : { at, id, node: JSON.parse(stateJson) as TapedNode })
+  }
+
+  /**
+   * While a restarted node reads its disk, the simulator still reports its state from before the crash. The tape must
+   * show the node as down until its new incarnation reports.
+   */
+  private isFromBeforeCrash(id: NodeId, { incarnation }: RunningNode): boolean {
+    const isDown = this.lastStateJson.get(id) === undefined
+    return isDown && incarnation !== undefined && incarnation === this.lastIncarnation.get(id)
+  }
 }
 
 /** The parts of a running node that the playground shows. */

@@ -3,7 +3,8 @@ import { sizeOf } from 'synod/internal/simulator'
 import { invocation, quoted } from '../../base/shell.ts'
 import type { NotWritten, ReplayFile, SavedFailure } from './finding.ts'
 import type { Protocol } from './protocols.ts'
-import { eventsText, headingText, violationText } from './timeline.ts'
+import { headingText } from './run-heading.ts'
+import { eventsText, violationText } from './timeline.ts'
 
 // Describes a failed run of `synod simulate` after it was shrunk and saved. Shrinking removes faults and requests,
 // which the output calls "events", from the run's plan. `place` is the replay file, or says why none was written.

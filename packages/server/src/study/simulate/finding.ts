@@ -115,7 +115,7 @@ async function shrinkInThread(
   progress.setText(() => progressText)
 
   try {
-    const task = { plan, invariant, work: shrinkWorkMax, enough: stopFlag }
+    const task = { plan, invariant, eventsMax: shrinkWorkMax, stopFlag }
     const smallest = await thread?.shrink(task, (planSize, runs) => {
       progressText = `shrinking: ${counted(planSize, 'event')} after ${counted(runs, 'run')}`
     })

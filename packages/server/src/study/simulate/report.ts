@@ -13,7 +13,8 @@ import type { SimulateOptions } from './settings.ts'
 import { summaryJson } from './summary-json.ts'
 import { overlapWarning, summaryText, type CampaignInfo } from './summary.ts'
 import type { Result } from './tasks.ts'
-import { endingText, eventsText, fullTimelineText, headingText, violationText } from './timeline.ts'
+import { headingText } from './run-heading.ts'
+import { endingText, eventsText, fullTimelineText, violationText } from './timeline.ts'
 
 /** The result of a campaign of `synod simulate`, which runs a range of seeds. */
 export interface CampaignResult {

@@ -3,8 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { findProtocol } from './protocols.ts'
 import { shrinkRun } from './serve.ts'
 
-// Shrinking removes events from a failing run of `synod simulate`. Its limit, `work`, counts simulated events and not
-// real time. The last argument of `shrinkRun` is called for each such event.
+// Shrinking removes events from a failing run of `synod simulate`. Its limit, `eventsMax`, counts simulated events and
+// not real time. The last argument of `shrinkRun` is called for each such event.
 
 test('shrinking stops at the same plan, however slow the machine is', async () => {
   // The example has a bug, which seed 1 finds.
@@ -15,9 +15,9 @@ test('shrinking stops at the same plan, however slow the machine is', async () =
     type: 'shrink',
     plan,
     invariant,
-    work: 5000,
+    eventsMax: 5000,
     // The flag that Ctrl-C would set. It stays 0 here.
-    enough: new Int32Array(new SharedArrayBuffer(4)),
+    stopFlag: new Int32Array(new SharedArrayBuffer(4)),
   } as const
 
   const onFastMachine = shrinkRun(protocol, task, () => undefined)

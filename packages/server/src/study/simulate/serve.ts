@@ -64,7 +64,7 @@ export function shrinkRun(
   task: Extract<Task, { type: 'shrink' }>,
   beat: () => void,
 ): ShrunkRun | undefined {
-  const { work: eventsMax, enough: stopSignal } = task
+  const { eventsMax, stopFlag } = task
   let eventsSimulated = 0
 
   const shrunk = protocol.shrink(task.plan, task.invariant, {
@@ -72,10 +72,10 @@ export function shrinkRun(
       eventsSimulated++
       beat()
     },
-    enough: () => eventsSimulated > eventsMax || Atomics.load(stopSignal, 0) !== 0,
-    // Tell the parent thread about each smaller plan. Here, `events` is the size of the plan.
+    enough: () => eventsSimulated > eventsMax || Atomics.load(stopFlag, 0) !== 0,
+    // Tell the parent thread about each smaller plan.
     progress: (plan, runs) => {
-      parentPort?.postMessage({ type: 'smaller', events: sizeOf(plan), runs } satisfies Reply, [])
+      parentPort?.postMessage({ type: 'smaller', planSize: sizeOf(plan), runs } satisfies Reply, [])
     },
   })
   if (shrunk === undefined) return undefined

@@ -25,12 +25,12 @@ export type Task =
       /**
        * Shrinking stops once all its runs together have simulated this many events, including steps of final checks.
        */
-      readonly work: number
+      readonly eventsMax: number
       /**
        * A nonzero value stops shrinking with the best result so far. It is shared memory, because a thread cannot
        * receive messages while it shrinks.
        */
-      readonly enough: Int32Array<SharedArrayBuffer>
+      readonly stopFlag: Int32Array<SharedArrayBuffer>
     }
 
 /** The result of a run, as threads send it to each other. */
@@ -75,8 +75,8 @@ export interface ShrunkRun {
   readonly stoppedEarly: boolean
 }
 
-/** A thread's replies. `smaller` reports progress during shrinking: its `events` are the items left in the plan. */
+/** A thread's replies. `smaller` reports progress during shrinking, with the faults and requests left. */
 export type Reply =
   | { readonly type: 'ran'; readonly result: Result }
-  | { readonly type: 'smaller'; readonly events: number; readonly runs: number }
+  | { readonly type: 'smaller'; readonly planSize: number; readonly runs: number }
   | { readonly type: 'shrunk'; readonly small: ShrunkRun | undefined }

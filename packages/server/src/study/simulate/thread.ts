@@ -23,13 +23,13 @@ export class Thread extends TaskThread<Task, Reply> {
    */
   async shrink(
     task: Omit<Extract<Task, { type: 'shrink' }>, 'type'>,
-    onSmaller: (events: number, runs: number) => void,
+    onSmaller: (planSize: number, runs: number) => void,
   ): Promise<ShrunkRun | undefined> {
     // Returns true for a progress report, after which `ask` keeps waiting for the final reply.
     const handleProgress = (message: Reply): boolean => {
       if (message.type !== 'smaller') return false
 
-      onSmaller(message.events, message.runs)
+      onSmaller(message.planSize, message.runs)
       return true
     }
 

@@ -1,6 +1,6 @@
 import type { Bottleneck } from 'synod/internal/simulator'
 import { expect, test } from 'vitest'
-import { headingText } from './timeline.ts'
+import { headingText } from './run-heading.ts'
 
 // Goal: the heading that `synod simulate` prints for a run stays short. Method: plans with a bottleneck, a lasting
 // slowness, on every disk and link. Two nodes have 3 bottlenecks, and five nodes have 15.

@@ -1,85 +1,19 @@
-import {
-  adminOperationText,
-  bottleneckText,
-  counted,
-  deviationText,
-  durationText,
-  faultText,
-  grouped,
-  lastingFaultText,
-  slowdownText,
-  strikeText,
-  valueText,
-} from 'synod/internal/simulator'
-import type { Bottleneck, Plan } from 'synod/internal/simulator'
+import { adminOperationText, counted, deviationText, faultText, grouped, strikeText } from 'synod/internal/simulator'
+import type { Plan } from 'synod/internal/simulator'
 import type { Protocol } from './protocols.ts'
+import { indented } from './run-heading.ts'
 import type { TimelineEntry } from './timeline-recording.ts'
 import type { Result } from './tasks.ts'
 
-// Describes one run of `synod simulate` for people: its setup, its events, and how it ended.
+// Describes the events of one run of `synod simulate` for people, and how the run ended.
 //
 // The run's plan lists what is to happen. Besides `faults` and the clients' `operations`, a plan can have:
 // - `errands`: admin operations, such as adding a member.
 // - `strikes`: faults that are aimed at a moment, such as the end of an election.
 // - `deviations`: single messages that are lost, duplicated or corrupted. They have no time, so they are listed last.
-// - `bottlenecks`: links, disks and state machines that are slow for the whole run.
-// - An `outage` of a minority, and a `slowdown` of all disks, which are extra phases at the end of the run.
 
 /** Above this many events, client operations are counted instead of listed. */
 const listedEventsMax = 200
-/** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
-const listedBottlenecksMax = 12
-
-/** The heading of a run: its nodes, network and disk speeds, and settings. Each line is indented. */
-export function headingText(
-  plan: Pick<
-    Plan,
-    'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage' | 'slowdown'
-  >,
-): string {
-  const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
-  const lines = [
-    `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,
-    `messages take ${durationText(latency)}; syncs take ${durationText(syncTime)}`,
-    ...bottleneckLines(bottlenecks),
-  ]
-  if (settings !== null) lines.push(`settings: ${valueText(settings)}`)
-  for (const fault of outage) lines.push(`in the final outage, ${lastingFaultText(fault)}`)
-  if (slowdown !== undefined) lines.push(`at the end, ${slowdownText(slowdown)}`)
-
-  return indented(lines)
-}
-
-function indented(lines: readonly string[]): string {
-  return lines.map((line) => `  ${line}\n`).join('')
-}
-
-/** Describes the links, disks and state machines that are slow for the whole run. */
-function bottleneckLines(bottlenecks: readonly Bottleneck[]): string[] {
-  if (bottlenecks.length <= listedBottlenecksMax) return bottlenecks.map(bottleneckText)
-
-  const links = bottlenecks.filter((bottleneck) => bottleneck.type === 'link')
-  const syncTimes = bottlenecks.flatMap((bottleneck) => (bottleneck.type === 'sync' ? bottleneck.time : []))
-  const applyTimes = bottlenecks.flatMap((bottleneck) => (bottleneck.type === 'apply' ? bottleneck.time : []))
-
-  const lines: string[] = []
-  if (links.length > 0) {
-    const delay = rangeText(links.map(({ roundTrip }) => roundTrip))
-    const bandwidth = rangeText(links.map(({ megabits }) => megabits))
-    lines.push(`round trips take ${delay} ms longer on ${counted(links.length, 'link')} of ${bandwidth} Mbit/s`)
-  }
-  if (syncTimes.length > 0)
-    lines.push(`syncs take ${rangeText(syncTimes)} ms longer on ${counted(syncTimes.length, 'disk')}`)
-  if (applyTimes.length > 0)
-    lines.push(`applying takes about ${rangeText(applyTimes)} ms per step at ${counted(applyTimes.length, 'node')}`)
-  return lines
-}
-
-function rangeText(values: readonly number[]): string {
-  const min = Math.min(...values)
-  const max = Math.max(...values)
-  return min === max ? `${min}` : `${min} to ${max}`
-}
 
 /** The short list of events: only what the plan prescribes, in time order, one per line. */
 export function eventsText(plan: Plan, protocol: Protocol): string {

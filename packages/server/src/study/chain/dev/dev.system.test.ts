@@ -54,6 +54,8 @@ test.each(chainEngineNames)('%s: only one of two conflicting payments survives a
   //   9b1e: pending at c, d
   //   c, d reorganize: undo 3, 2; redo 2, 3, 4        (either side may switch to the other's chain)
   //   9b1e is dropped: payment 1 of alice is 3f2c     (or the other way round)
+  //
+  // The pattern captures the two payments' names, and `\k<toBob>` refers back to one. `[^]*` skips any number of lines.
   const bothPending = String.raw`(?<toBob>\w{4}): pending at a, b\n[^]*(?<toCarol>\w{4}): pending at c, d\n`
   const dropped = (loser: string, winner: string): string =>
     String.raw`\k<${loser}> is dropped: payment 1 of alice is \k<${winner}>`

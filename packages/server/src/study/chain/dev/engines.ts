@@ -1,4 +1,4 @@
-import { overlay, type Environment, type NodeId, type Signs } from 'synod/internal/core'
+import type { NodeId, Signs } from 'synod/internal/core'
 import { bitsOf } from 'synod/internal/chain'
 import type { Chain, ChainBlock, ChainState, Payment } from 'synod/internal/chain'
 import {
@@ -17,6 +17,7 @@ import type { Durable, Message } from 'synod/internal/protocols/proof-of-work'
 import { runParticipant } from 'synod/internal/runtime'
 import type { RunningParticipant, RunParticipantOptions } from 'synod/internal/runtime'
 import type { ChainEngineName } from './engine-names.ts'
+import { nodeEnvironment } from './node-environment.ts'
 
 // How `synod chain dev` starts a node of each blockchain protocol, or "engine", with settings for a small chain on one
 // machine. The chain begins with a fixed set of nodes, the founders, which the option `members` lists with their
@@ -158,31 +159,4 @@ const stake = 32_000_000_000
 
 function equalStakes({ members }: Pick<MemberSettings, 'members'>): Readonly<Record<NodeId, number>> {
   return Object.fromEntries(Object.keys(members).map((id) => [id, stake]))
-}
-
-type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
-
-/** A protocol reaches the outside world through its environment. This adds partitions and signatures to one. */
-function nodeEnvironment<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean, signs: Signs): Env & Signs {
-  return Object.assign(partitioned(env, reaches), boundMethodsOf(signs))
-}
-
-/** Returns the environment with both of its send methods replaced, so that they lose messages to unreachable peers. */
-function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
-  return overlay(env, {
-    send: (to: NodeId, message: never) => {
-      if (to === env.self || reaches(to)) env.send(to, message)
-    },
-    sendAhead: (to: NodeId, message: never, deferrable?: boolean) => {
-      if (to === env.self || reaches(to)) env.sendAhead(to, message, deferrable)
-    },
-  }) as Env
-}
-
-/** Binds the methods, so that they can be copied onto an environment. */
-function boundMethodsOf(signs: Signs): Signs {
-  return {
-    sign: (statement) => signs.sign(statement),
-    verify: (signer, statement, signature) => signs.verify(signer, statement, signature),
-  }
 }

@@ -5,10 +5,8 @@ import type { BlockId, ChainBlock, Payment } from 'synod/internal/chain'
 import { DelegatedProofOfStake } from 'synod/internal/protocols/delegated-proof-of-stake'
 import { ProofOfStake } from 'synod/internal/protocols/proof-of-stake'
 import type { RunningParticipant } from 'synod/internal/runtime'
+import { ChainChanges } from './chain-changes.ts'
 import type { ChainEngine, ChainNode, ChainSettings, MemberSettings } from './engines.ts'
-
-/** A payment expires after this many blocks. */
-export const paymentLifetime = 100
 
 /** A node has switched to another branch: it has undone its latest blocks, and applied others in their place. */
 export interface Reorganization {
@@ -36,15 +34,12 @@ export interface MemberEvents {
 }
 
 /**
- * One node of `synod chain dev`. It runs in this process, with its own directory and port.
- *
- * The protocol tells us only that its chain (`state.applied`, from height 1 on) has changed. This class keeps a copy of
- * the block IDs, compares the two, and reports the new blocks and the reorganizations to `events`.
+ * One node of `synod chain dev`. It runs in this process, with its own directory and port, and reports new blocks and
+ * reorganizations to `events`. In the protocol's state, `applied` is the node's chain from height 1 on.
  */
 export class ChainMember {
   readonly id: NodeId
-  /** The block IDs of the chain as of the last report. */
-  private readonly reportedChain: BlockId[] = []
+  private readonly changes = new ChainChanges()
   private readonly events: MemberEvents
   /** The protocol's instance, which `node` returns for reading its state. Undefined until the node starts. */
   private protocol: ChainNode | undefined
@@ -54,8 +49,6 @@ export class ChainMember {
   decidedHeight = 0
   /** The height of the chain that it has read from its disk. */
   restoredHeight = 0
-  /** Up to this height, the chain is the same as at the last report. Undefined if it has not changed at all. */
-  private unchangedHeight: number | undefined
 
   constructor(id: NodeId, events: MemberEvents) {
     this.id = id
@@ -77,7 +70,11 @@ export class ChainMember {
         if (hasStoredChain) queueMicrotask(() => this.noteRestoredChain(protocol))
       },
       // The chain has changed above the height `kept`.
-      adopts: (kept: number) => this.noteChange(kept),
+      adopts: (kept: number) => {
+        // One message may cause several changes, so the report is put off to a microtask, and covers all of them.
+        if (!this.changes.hasPending) queueMicrotask(() => this.reportChanges())
+        this.changes.noteChangeAbove(kept)
+      },
       // The block at this height has become final.
       decides: (height: number) => {
         this.decidedHeight = Math.max(this.decidedHeight, height)
@@ -87,11 +84,21 @@ export class ChainMember {
     this.participant = await engine.start(chain, { ...settings, node: this.id, observer })
   }
 
-  /** The blocks from the disk count as reported already, so that they are not announced as new. */
   private noteRestoredChain(protocol: ChainNode): void {
-    this.reportedChain.push(...protocol.state.applied.map(({ id }) => id))
-    this.restoredHeight = this.reportedChain.length
-    this.events.restored(this.reportedChain)
+    const blocks = this.changes.restore(protocol.state.applied)
+    this.restoredHeight = blocks.length
+    this.events.restored(blocks)
+  }
+
+  private reportChanges(): void {
+    const { undone, added } = this.changes.takeDifference(this.node.state.applied)
+    if (undone.length > 0)
+      this.events.reorganized({ member: this.id, undone, redone: added.map(({ height }) => height) })
+
+    for (const { id, height } of added) {
+      const block = this.block(id)
+      if (block !== undefined) this.events.found(this.id, height, block)
+    }
   }
 
   get hasStarted(): boolean {
@@ -168,43 +175,6 @@ export class ChainMember {
   /** Returns undefined if the block is final and the node has dropped it. */
   private block(id: BlockId): ChainBlock | undefined {
     return this.node.state.tree.entries[id]?.block
-  }
-
-  /**
-   * Notes that the chain has changed above the height `kept`. One message may cause several changes, so the report is
-   * put off to a microtask, and covers all of them.
-   */
-  private noteChange(kept: number): void {
-    const isFirstChange = this.unchangedHeight === undefined
-    if (isFirstChange) queueMicrotask(() => this.reportChanges())
-    this.unchangedHeight = Math.min(this.unchangedHeight ?? kept, kept)
-  }
-
-  private reportChanges(): void {
-    const { applied } = this.node.state
-
-    let kept = Math.min(this.unchangedHeight ?? Infinity, this.reportedChain.length)
-    this.unchangedHeight = undefined
-    // The protocol may understate how much it has kept: at startup, it declares its whole chain as changed. So skip any
-    // further blocks that match our copy.
-    while (kept < applied.length && applied[kept]?.id === this.reportedChain[kept]) kept++
-
-    // Replace everything above `kept` in our copy. The first such block has the height `kept + 1`.
-    const removedIds = this.reportedChain.splice(kept)
-    const undone = removedIds.map((_, i) => kept + 1 + i)
-    const added = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
-    for (const { id } of added) this.reportedChain.push(id)
-
-    if (undone.length > 0)
-      this.events.reorganized({
-        member: this.id,
-        undone: undone.toReversed(),
-        redone: added.map(({ height }) => height),
-      })
-
-    for (const { height, block } of added) {
-      if (block !== undefined) this.events.found(this.id, height, block)
-    }
   }
 
   async close(): Promise<void> {

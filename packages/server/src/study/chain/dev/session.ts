@@ -3,12 +3,15 @@ import { present } from 'synod/internal/core'
 import type { NodeId, Signs } from 'synod/internal/core'
 import { signPayment } from 'synod/internal/chain'
 import { CommandError, messageOf, UsageError } from '../../../base/exit.ts'
-import { founders, helpText, parseCommand } from './commands.ts'
+import { helpText, parseCommand } from './commands.ts'
 import type { DevCommand } from './commands.ts'
-import { ChainMember, paymentLifetime } from './member.ts'
-import type { Schedule } from './member.ts'
+import { ChainMember } from './member.ts'
+import { Partition } from './partition.ts'
 import { ChainReporter, paymentName, reorganizationBatchMs } from './reporter.ts'
+import { accountLines, heightLines, producerLines } from './status-text.ts'
 
+/** A payment expires after this many blocks. */
+const paymentLifetime = 100
 /** How long to wait for a payment to reach all connected nodes before reporting which ones have it. */
 const propagationMs = 1000
 const pollMs = 10
@@ -26,8 +29,7 @@ export interface SessionParts {
 /**
  * Executes the commands of `synod chain dev`. Its `reporter` prints what happens to the chain in the meantime.
  *
- * The nodes a to d, which begin the chain, are the founders. Nodes that are added later are joiners. A `ChainMember` is
- * the session's handle on one node, and `member.node` is the protocol instance that runs there.
+ * A `ChainMember` is the session's handle on one node, and `member.node` is the protocol instance that runs there.
  */
 export class ChainSession {
   readonly members: Map<NodeId, ChainMember>
@@ -35,40 +37,31 @@ export class ChainSession {
   private readonly keys: ReadonlyMap<string, Signs>
   private readonly accounts: readonly string[]
   private readonly print: (line: string) => void
-  /** The nodes on each side of the current partition. Without a partition, all nodes are on one side. */
-  private sides: readonly (readonly NodeId[])[]
+  /** Until the user splits the network, all nodes are on one side. */
+  private partition: Partition
   private readonly reporter: ChainReporter
   private isOver = false
 
   constructor(ids: readonly NodeId[], { keys, accounts, print, startJoiner }: SessionParts) {
     this.startJoiner = startJoiner
-    this.members = new Map()
-    const sideIndexOf = (id: NodeId): number => this.sides.findIndex((side) => side.includes(id))
-    this.reporter = new ChainReporter({ members: this.members, sideIndexOf, print })
-    for (const id of ids) this.members.set(id, new ChainMember(id, this.reporter))
     this.keys = keys
     this.accounts = accounts
     this.print = print
-    this.sides = [ids]
+    this.partition = new Partition([ids])
+
+    this.members = new Map()
+    const sideIndexOf = (id: NodeId): number => this.partition.sideIndexOf(id)
+    this.reporter = new ChainReporter({ members: this.members, sideIndexOf, print })
+    for (const id of ids) this.members.set(id, new ChainMember(id, this.reporter))
   }
 
   canReach(a: NodeId, b: NodeId): boolean {
-    return this.sideOf(a).includes(b)
+    return this.partition.sideOf(a).includes(b)
   }
 
-  private sideOf(id: NodeId): readonly NodeId[] {
-    return this.sides.find((side) => side.includes(id)) ?? []
-  }
-
-  /**
-   * The nodes that this one exchanges blocks with, including itself. Joiners hear of each other only through a founder,
-   * so a joiner on a side without founders is alone.
-   */
+  /** The nodes that this one exchanges blocks with, including itself. */
   private connectedTo(id: NodeId): ChainMember[] {
-    const side = this.sideOf(id)
-    const hasFounder = side.some((peer) => founders.includes(peer))
-    const ids = hasFounder ? side : [id]
-    return ids.map((peer) => this.member(peer))
+    return this.partition.connectedTo(id).map((peer) => this.member(peer))
   }
 
   private member(id: NodeId): ChainMember {
@@ -98,20 +91,17 @@ export class ChainSession {
       case 'pay':
         return this.pay(command)
       case 'partition':
-        this.sides = command.groups
+        this.partition = new Partition(command.groups)
         return undefined
       case 'heal':
-        this.sides = [[...this.members.keys()]]
+        this.partition = new Partition([[...this.members.keys()]])
         return undefined
       case 'join':
         return this.join(command.node)
       case 'elect':
         return this.elect(command)
       case 'accounts':
-        return this.printMembers((member) => {
-          const { ledger } = member.node.chain
-          return this.accounts.map((account) => `${account} ${ledger.account(account).balance}`).join(', ')
-        })
+        return this.printLines(accountLines([...this.members.values()], this.accounts))
       case 'status':
         return this.printStatus()
       case 'wait':
@@ -152,24 +142,20 @@ export class ChainSession {
     this.print(`${paymentName(payment)}: pending at ${holders.join(', ')}`)
   }
 
-  /**
-   * Starts a joiner, and waits until it has caught up. During a partition, it joins the side of the first founder. If
-   * it cannot start, the session goes on without it.
-   */
+  /** Starts a new node, and waits until it has caught up. If it cannot start, the session goes on without it. */
   private async join(id: NodeId): Promise<void> {
-    const sidesBefore = this.sides
-    const joinedSide = this.sideOf(present(founders[0], 'a chain has founders'))
-    const heightToReach = Math.min(...joinedSide.map((peer) => this.member(peer).height))
+    const partitionBefore = this.partition
+    const heightToReach = Math.min(...partitionBefore.sideForJoiners.map((peer) => this.member(peer).height))
 
     const joiner = new ChainMember(id, this.reporter)
     this.members.set(id, joiner)
-    this.sides = this.sides.map((side) => (side === joinedSide ? [...side, id] : side))
+    this.partition = partitionBefore.withJoiner(id)
 
     try {
       await this.startJoiner(joiner)
     } catch (error) {
       this.members.delete(id)
-      this.sides = sidesBefore
+      this.partition = partitionBefore
       throw error
     }
 
@@ -193,33 +179,13 @@ export class ChainSession {
   }
 
   private printStatus(): void {
-    this.printMembers(
-      (member) => `${member.height} blocks, ${member.decidedHeight} of them decided`,
-      // Two chains of the same length may differ, so nodes share a line only if they have the same newest block.
-      (member) => member.node.chain.head,
-    )
-    if (this.hasElections) this.printMembers((member) => scheduleText(present(member.schedule(), 'all nodes run DPoS')))
+    const members = [...this.members.values()]
+    this.printLines(heightLines(members))
+    if (this.hasElections) this.printLines(producerLines(members))
   }
 
-  /**
-   * Prints a description of each node. Nodes share a line if they have the same description and the same result of
-   * `distinguish`, which is not printed.
-   */
-  private printMembers(
-    describe: (member: ChainMember) => string,
-    distinguish: (member: ChainMember) => string = () => '',
-  ): void {
-    const lines = new Map<string, { readonly text: string; readonly ids: NodeId[] }>()
-    for (const member of this.members.values()) {
-      const text = describe(member)
-      const key = `${text} ${distinguish(member)}`
-      const line = lines.get(key) ?? { text, ids: [] }
-      line.ids.push(member.id)
-      lines.set(key, line)
-    }
-
-    const agreement = lines.size === 1 ? ': the same' : ''
-    for (const { text, ids } of lines.values()) this.print(`${text}${agreement} at ${ids.join(', ')}`)
+  private printLines(lines: readonly string[]): void {
+    for (const line of lines) this.print(line)
   }
 
   /**
@@ -238,9 +204,4 @@ export class ChainSession {
     // The last block may have caused reorganizations. Let them be printed before the next command runs.
     await sleep(reorganizationBatchMs + pollMs)
   }
-}
-
-function scheduleText({ current, next }: Schedule): string {
-  const elected = next === undefined ? '' : ` (elected next: ${next.join(', ')})`
-  return `producers ${current.join(', ')}${elected}`
 }

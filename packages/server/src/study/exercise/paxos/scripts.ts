@@ -12,9 +12,9 @@ import {
   type PaxosScript,
 } from './moves.ts'
 
-// The scripts of the Paxos exercise. Each script leads a student's nodes, named a to e, into a situation that invites
-// one particular mistake. A script itself asserts only that the nodes make progress. The mistake is caught by the rules
-// of its stage, which are checked after every step of every node.
+// The scripts for stages 2 and 3 of the Paxos exercise. Each script leads a student's nodes, named a to e, into a
+// situation that invites one particular mistake. A script itself asserts only that the nodes make progress. The mistake
+// is caught by the rules of its stage, which are checked after every step of every node.
 //
 // Nothing happens in the cluster unless the script asks for it. In these moves, the first node can reach only the other
 // nodes that are named:
@@ -23,14 +23,8 @@ import {
 // - `getChosen(script, 'a', 'red', 'b')` gets "red" accepted by a and b. Node b does not learn that it is chosen.
 // - `runUntilDecided(script, 'a', 'b')` runs until a has decided.
 //
-// The script can also be driven directly:
-// - `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
-//   returns true. If that never happens, the script fails, and the student sees `otherwise` and `hint`.
-// - `script.deliver` delivers the messages that match a filter, and loses the others. No time passes. The filter
-//   `among('a', 'b')` matches the messages within that group, so `among('a')` matches only those from a to itself.
-// - `script.sent(from, type, to)` lists the messages that were sent so far, and `script.deliverLate` delivers such
-//   messages, late or as duplicates.
-// - `script.note` tells the student what happens next.
+// `script.deliver(among('a', 'b'))` delivers the messages within that group, and loses the others. `script.deliverLate`
+// delivers messages that were sent earlier, late or as duplicates. `script.note` tells the student what happens next.
 
 type Scripts = readonly Scripted<State, Message>[]
 
@@ -74,54 +68,6 @@ function secondProposer(script: PaxosScript, { restarts }: { readonly restarts: 
   propose(script, 'c', 'blue')
   runUntilDecided(script, 'c', 'b')
 }
-
-/** Stage 1: a single proposer runs both phases. */
-export const phaseScripts: Scripts = [
-  {
-    name: 'first-value',
-    title: 'A proposer and a majority choose a value',
-    nodes: 3,
-    play(script) {
-      script.note('A client proposes "red" at a, which can reach b, but not c.')
-      propose(script, 'a', 'red')
-      completePhaseOne(script, 'a', 'b')
-      runUntilDecided(script, 'a', 'b')
-    },
-  },
-  {
-    name: 'retry',
-    title: 'A proposer retries after lost messages',
-    nodes: 3,
-    play(script) {
-      script.note('a proposes "red". Its first prepare messages are lost.')
-      propose(script, 'a', 'red')
-      script.deliver(among('a'))
-      completePhaseOne(script, 'a', 'b', 'c')
-
-      script.note('Its first accept messages are lost too.')
-      script.deliver(among('a'))
-      runUntilDecided(script, 'a', 'b', 'c')
-      script.deliver(among('a', 'b', 'c'))
-    },
-  },
-  {
-    name: 'duplicates',
-    title: 'A duplicated response counts once',
-    // A majority of four is three, so a and b make one only if b counts twice.
-    nodes: 4,
-    play(script) {
-      script.note('a’s prepare reaches only b, whose promise arrives twice.')
-      propose(script, 'a', 'red')
-      script.deliver(among('a', 'b'))
-      script.deliverLate(script.sent('b', 'promise', 'a'))
-
-      script.note('a completes phase 1. Its accept reaches only b, whose response arrives twice.')
-      completePhaseOne(script, 'a', 'b', 'c')
-      script.deliver(among('a', 'b'))
-      script.deliverLate(script.sent('b', 'accepted', 'a'))
-    },
-  },
-]
 
 /** Stage 2: several proposers compete. */
 export const competitionScripts: Scripts = [
@@ -208,6 +154,7 @@ export const competitionScripts: Scripts = [
       completePhaseOne(script, 'e', 'c', 'd')
       script.deliver(among('e', 'b', 'd'))
 
+      // "blue" is now chosen by b, d and e. If b has not raised its promise, it replaces "blue" with the older "red".
       script.note('a’s old accept reaches b. Then a tries again with b and c.')
       script.deliverLate(script.sent('a', 'accept', 'b'))
       runUntilDecided(script, 'a', 'b', 'c')
@@ -231,6 +178,13 @@ export const competitionScripts: Scripts = [
       completePhaseOne(script, 'a', 'c', 'd')
       script.deliver(among('a', 'c'))
 
+      // Three of five have now accepted "red", but in two different ballots, so it is not chosen:
+      //
+      //   first ballot    "red"    a, b
+      //   second ballot   "blue"   e
+      //   third ballot    "red"    a, c
+      //
+      // Among b, d and e, "blue" has the highest ballot. If a has decided "red", e now decides differently.
       script.note('e tries again with b and d.')
       runUntilDecided(script, 'e', 'b', 'd')
     },

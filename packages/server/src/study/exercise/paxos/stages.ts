@@ -4,7 +4,8 @@ import { messageShape, stateShape, stateText, type Message, type State } from '.
 import { competitionRules } from './competition-rules.ts'
 import { persistenceRules } from './persistence-rules.ts'
 import { phaseRules } from './phase-rules.ts'
-import { competitionScripts, persistenceScripts, phaseScripts } from './scripts.ts'
+import { phaseScripts } from './phase-scripts.ts'
+import { competitionScripts, persistenceScripts } from './scripts.ts'
 
 /**
  * The Paxos exercise, in which a student implements single-decree Paxos from Lamport's "Paxos Made Simple".

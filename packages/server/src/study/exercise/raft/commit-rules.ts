@@ -33,20 +33,35 @@ const followerCommit: RaftRule = {
     const text = `${id} raised its commitIndex to ${commitIndex}`
     if (received?.type !== 'AppendEntries') return `${text} as a ${after.role}, without a request from the leader.`
 
-    const { prevLogIndex, prevLogTerm, entries, leaderCommit, term } = received
-    if (commitIndex > leaderCommit) return `${text}, but leaderCommit was ${leaderCommit}.`
-
-    // If the follower's last entry has the leader's term, its whole log matches the leader's, and any entry of it may
-    // be committed. Otherwise the logs are known to match only as far as this request proves it.
-    const wholeLogMatches = after.log.at(-1)?.term === term
-    if (wholeLogMatches && commitIndex <= after.log.length) return undefined
-
-    const isAcceptable = termAt(before, prevLogIndex) === prevLogTerm
-    if (!isAcceptable) return `${text} for a request that does not match its log.`
-    const requestEnd = prevLogIndex + entries.length
-    if (commitIndex <= requestEnd) return undefined
-    return `${text}, but its log is known to match the leader’s only up to index ${requestEnd}.`
+    const objection = whyNotCommittable(received, before, after)
+    return objection === undefined ? undefined : `${text}${objection}`
   },
+}
+
+/**
+ * Returns undefined if a request entitles a follower to its new commitIndex. Otherwise returns the reason, as the end
+ * of the sentence "b raised its commitIndex to 4".
+ *
+ * For example, b has the terms [1 1 1 1], and its leader has [1 1 2 2] and has committed all four. A request that ends
+ * at index 2 lets b commit only that far, although its leaderCommit is 4. Entries 3 and 4 are still the wrong ones.
+ */
+function whyNotCommittable(
+  { prevLogIndex, prevLogTerm, entries, leaderCommit, term }: Extract<Message, { type: 'AppendEntries' }>,
+  before: State,
+  { commitIndex, log }: State,
+): string | undefined {
+  if (commitIndex > leaderCommit) return `, but leaderCommit was ${leaderCommit}.`
+
+  // If the follower's last entry has the leader's term, all of its entries match the leader's, and may be committed.
+  const wholeLogMatches = log.at(-1)?.term === term
+  if (wholeLogMatches && commitIndex <= log.length) return undefined
+
+  const isAcceptable = termAt(before, prevLogIndex) === prevLogTerm
+  if (!isAcceptable) return ' for a request that does not match its log.'
+
+  const requestEnd = prevLogIndex + entries.length
+  if (commitIndex <= requestEnd) return undefined
+  return `, but its log is known to match the leader’s only up to index ${requestEnd}.`
 }
 
 /**

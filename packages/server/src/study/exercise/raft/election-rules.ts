@@ -1,6 +1,6 @@
 import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule } from '../exercise.ts'
-import { termAt, type Message, type State } from './contract.ts'
+import type { Message, State } from './contract.ts'
 
 // The rules of the Raft paper about terms and votes, against which `synod exercise raft` checks a student's solution.
 //
@@ -108,37 +108,3 @@ const onlyLeadersAppend: RaftRule = {
 
 /** The rules of the first stage, in which the logs are still empty. */
 export const electionRules: readonly RaftRule[] = [newerTerm, olderTerm, oneVote, majorityOfVotes, onlyLeadersAppend]
-
-/** This rule compares logs, so it applies only from the second stage on. */
-export const electionRestriction: RaftRule = {
-  source: 'Figure 2, RequestVote step 2; §5.4.1',
-  text: 'A node gives its free vote to a candidate exactly if the candidate’s log is at least as up to date as its own. Compare the terms of the last entries first, and the lengths only if those terms are equal.',
-  check({ id, from, received, before, after, sent }) {
-    const ownIndex = after.log.length
-    const ownTerm = termAt(after, ownIndex) ?? 0
-    const ownLogText = `Its own log ends at index ${ownIndex} with term ${ownTerm}.`
-
-    for (const { message } of sent) {
-      // As a candidate, the node must describe its log truthfully.
-      if (message.type === 'RequestVote' && (message.lastLogIndex !== ownIndex || message.lastLogTerm !== ownTerm))
-        return `${id} asked for votes with lastLogIndex ${message.lastLogIndex} and lastLogTerm ${message.lastLogTerm}. ${ownLogText}`
-
-      // As a voter, the node must compare the candidate's log with its own.
-      if (message.type === 'RequestVoteReply' && received?.type === 'RequestVote') {
-        const { lastLogIndex, lastLogTerm } = received
-        const isCandidateUpToDate = lastLogTerm === ownTerm ? lastLogIndex >= ownIndex : lastLogTerm > ownTerm
-        const candidateText = `${from}, whose log ends at index ${lastLogIndex} with term ${lastLogTerm}`
-
-        // A node may repeat a vote that it has already given, even if its log has grown since.
-        const isRepeatedVote = before.votedFor === from && before.currentTerm === received.term
-        if (message.voteGranted && !isCandidateUpToDate && !isRepeatedVote)
-          return `${id} voted for ${candidateText}. ${ownLogText}`
-
-        const hasFreeVote = after.votedFor === null && received.term === after.currentTerm
-        if (!message.voteGranted && isCandidateUpToDate && hasFreeVote)
-          return `${id} had not voted yet, but refused ${candidateText}. ${ownLogText}`
-      }
-    }
-    return undefined
-  },
-}

@@ -1,8 +1,8 @@
 import type { Rule } from '../exercise.ts'
 import { commonLength, logText, termAt, type Message, type State } from './contract.ts'
 
-// The rules of the Raft paper about replicating and persisting the log, against which `synod exercise raft` checks a
-// student's solution. Log indexes count from 1, so the entry with index i is `log[i - 1]`.
+// The rules of the Raft paper about replicating the log, against which `synod exercise raft` checks a student's
+// solution. Log indexes count from 1, so the entry with index i is `log[i - 1]`.
 //
 // A step is one call of a `handler` at one node, whose name is `id`. It has the node's state `before` and `after` the
 // call, the message that the node `received`, and the messages that the node `sent`.
@@ -99,6 +99,7 @@ const consistencyCheck: RaftRule = {
       return `${id}’s log grew to ${after.log.length} entries, although the request ended at index ${requestEnd}.`
 
     // The follower may acknowledge the request's entries only as far as its log now really has them.
+    // For example, a request has entries 3 to 5, and the follower stores only 3. A matchIndex of 4 or 5 is then false.
     const lastStored = prevLogIndex + commonLength(entries, after.log.slice(prevLogIndex))
     if (lastStored < Math.min(requestEnd, reply.matchIndex))
       return `${id} acknowledged entry ${lastStored + 1}, but does not have the leader’s entry at that index.`
@@ -121,37 +122,3 @@ export const replicationRules: readonly RaftRule[] = [
   deleteOnlyConflicts,
   consistencyCheck,
 ]
-
-/** The rule of the third stage. */
-export const persistBeforeSending: RaftRule = {
-  source: 'Figure 2, Persistent state',
-  text: 'currentTerm, votedFor and the log must be on disk before a message relies on them. Call env.persist before env.send, and rebuild all three in restore.',
-  check({ id, after, sent }) {
-    // `durable` is the state that the node would restore from its disk if it crashed just as it sent the message.
-    for (const { to, message, durable } of sent) {
-      // A refusal promises nothing.
-      if (message.type === 'RequestVoteReply' && !message.voteGranted) continue
-      if (message.type === 'AppendEntriesReply' && !message.success) continue
-
-      const text = `${id} sent ${message.type} to ${to}, but a crash at that moment would bring it back with`
-      if (durable.currentTerm !== message.term)
-        return `${text} currentTerm ${durable.currentTerm} instead of ${message.term}.`
-
-      if (message.type === 'RequestVote' || message.type === 'RequestVoteReply') {
-        if (durable.votedFor !== after.votedFor)
-          return `${text} votedFor ${durable.votedFor} instead of ${after.votedFor}.`
-        continue
-      }
-
-      // What remains is an AppendEntries or its acknowledgment. The disk must have every entry that the message relies
-      // on, and must not still have entries that the node has deleted from its log.
-      const lastReliedOn =
-        message.type === 'AppendEntries' ? message.prevLogIndex + message.entries.length : message.matchIndex
-      const correctOnDisk = commonLength(durable.log, after.log)
-      const lacksEntries = correctOnDisk < lastReliedOn
-      const hasDeletedEntries = correctOnDisk < durable.log.length
-      if (lacksEntries || hasDeletedEntries) return `${text} ${logText(durable.log)} instead of ${logText(after.log)}.`
-    }
-    return undefined
-  },
-}

@@ -21,7 +21,10 @@ import { campaign, commit, depose, elect, replicate, replicateUpTo, votesAmong, 
 
 type Scripts = readonly Scripted<State, Message>[]
 
-/** Leaves a with the longest log, and b as the leader of a later term. */
+/**
+ * Leaves a with the longest log, and b as the leader of a later term. Node a then has the commands x p q r s t, and b
+ * and c have x y.
+ */
 function makeLogsDiverge(script: RaftScript): void {
   script.note('a is elected, and commits "x" on all nodes.')
   elect(script, 'a', 'b', 'c')
@@ -199,6 +202,12 @@ export const replicationScripts: Scripts = [
       script.propose('a', 'y')
       replicate(script, 'a', 'd')
 
+      // The commands in the logs are now as follows. If a counts b's old replies, it believes that b has "y" too, and
+      // commits it with three of five. But e can still be elected without it.
+      //
+      //   a, d   x y
+      //   b      p q r
+      //   c, e   x
       script.note('Duplicates of b’s replies from a’s first term arrive.')
       script.deliverLate(script.sent('b', 'AppendEntriesReply', 'a'))
 
