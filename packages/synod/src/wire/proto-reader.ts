@@ -13,6 +13,12 @@ import {
 // Reads the protobuf wire format. Each field starts with a tag, `field number << 3 | wire type`, and the wire type says
 // how the value is encoded. Tags, lengths and integers are varints: seven bits per byte, the lowest first, with the top
 // bit set in every byte but the last.
+//
+// For example, the number 300 in field 2 is the three bytes 10 AC 02:
+//
+//   10   the tag: field 2 << 3, and wire type 0 for a varint
+//   AC   the top bit says that another byte follows, and the other seven bits are 44
+//   02   the last byte, which adds 2 × 128
 
 const fieldNumberMax = 0x1fff_ffff
 
@@ -187,7 +193,14 @@ export class ProtoReader {
       throw new WireError(`proto: wrong wireType = ${this.wireType}, expected ${wireType}`)
   }
 
-  /** Reads a varint into `low` and `high`, 32 bits each, without allocating a BigInt or an object. */
+  /**
+   * Reads a varint into `low` and `high`, without allocating a BigInt or an object. There are two halves because
+   * JavaScript's bit operators work on 32 bits. The ten possible bytes are distributed like this:
+   *
+   *   byte    1 to 4    5              6 to 9     10
+   *   shift   0 to 21   28             35 to 56   63
+   *   half    low       low and high   high       high
+   */
   private readVarint(): void {
     const { source, end } = this
     let at = this.at

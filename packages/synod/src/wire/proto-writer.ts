@@ -20,6 +20,13 @@ const encoder = new TextEncoder()
  * is written, so one pass is enough, nothing is moved, and every varint has its shortest form. Fields must therefore be
  * written in *descending* order, and lists from their last element. Fields with their default value are omitted.
  *
+ * For example, these calls write the message `{ 1: { 1: 5 }, 2: true }`. The right column is the end of the buffer:
+ *
+ *   out.flag(2, true)                       10 01   the tag of field 2, and its value
+ *   const mark = out.begin()                10 01
+ *   out.number(1, 5)                  08 05 10 01   the nested message's only field
+ *   out.end(1, mark)            0A 02 08 05 10 01   the nested message's tag, and its length of 2 bytes
+ *
  * One writer can be reused for all messages: `finish` returns a view that is valid until the next `reset`.
  */
 export class ProtoWriter {

@@ -99,8 +99,11 @@ const fieldsPerOperation = 32
  * Reads a client's transaction, and throws `TooMany` as soon as it exceeds one of two limits:
  *
  * - `operationsMax` is etcd's limit on the length of each list. A nested transaction gets what its parent leaves of it.
- * - `totalMax` limits the comparisons and operations of all levels together. It is needed because each of many nested
- *   transactions gets the same remainder of `operationsMax`, so their total could be far larger.
+ * - `totalMax` limits the comparisons and operations of all levels together.
+ *
+ * The first limit alone is not enough. With an `operationsMax` of 128, a transaction that is the first operation of its
+ * list may have lists of 127 elements, one that is the second may have 126, and so on. So two levels can already hold
+ * thousands of operations, and each further level multiplies that number.
  */
 export function readTxnWithin(message: Uint8Array, operationsMax: number, totalMax: number): TxnRequest {
   const input = new RequestReader(message)

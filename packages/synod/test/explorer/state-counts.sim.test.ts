@@ -9,9 +9,10 @@ import { publishedCounts } from '../../src/lab/model-checking/published-counts.t
 // run explore:counts` checks the others.
 const page = readFileSync(join(import.meta.dirname, '../../../../verify/state-counts.md'), 'utf8')
 
-/** Rows with fewer states than this are searched. The default suits a model whose states are expensive. */
-const statesMax = 1000
-const statesMaxOf: Readonly<Record<string, number>> = {
+/** Only rows with fewer states than this are searched, to keep the test short. */
+const defaultStatesMax = 1000
+/** These models have cheaper states, and so get higher limits. */
+const statesMaxByModel: Readonly<Record<string, number>> = {
   raft: 15_000,
   'multi-paxos': 5000,
   paxos: 5000,
@@ -19,6 +20,13 @@ const statesMaxOf: Readonly<Record<string, number>> = {
   'ben-or-byzantine': 5000,
   'chandra-toueg': 5000,
   casper: 5000,
+}
+
+function isSmall(modelName: string, row: { readonly bounds: string; readonly states: number }): boolean {
+  const statesMax = statesMaxByModel[modelName] ?? defaultStatesMax
+  // With symmetry reduction, each state costs one evaluation per permutation, and three servers have six of those.
+  const costPerState = row.bounds.includes('--symmetry') ? 6 : 1
+  return row.states * costPerState < statesMax
 }
 
 test('every row of the page belongs to a registered model', () => {
@@ -31,12 +39,8 @@ test('every row of the page belongs to a registered model', () => {
 })
 
 for (const model of ownModels) {
-  const limit = statesMaxOf[model.name] ?? statesMax
-  // With symmetry reduction, each state costs one evaluation per permutation, and three servers have six of those.
-  const limitWithSymmetry = limit / 6
-  const smallRows = publishedCounts(page, model).filter(
-    ({ bounds, states }) => states < (bounds.includes('--symmetry') ? limitWithSymmetry : limit),
-  )
+  // A row has its bounds in two forms: as the flags on the page (`bounds`), and parsed for the model (`chosen`).
+  const smallRows = publishedCounts(page, model).filter((row) => isSmall(model.name, row))
 
   test.each(smallRows)(`${model.name} $bounds`, ({ chosen, ...published }) => {
     const { states, generated, depth } = search(model.space(chosen))

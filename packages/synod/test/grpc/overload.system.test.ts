@@ -17,20 +17,20 @@ function controlClock(): (ms: number) => void {
   return (ms) => void (now += ms)
 }
 
+// Each call takes 1 ms. If the server handled all 10,000 in one tick of the event loop, no timer and no other socket
+// would get a turn for ten seconds. So the test counts the calls in each tick.
 test('a flood of requests leaves time for other work', async () => {
   const spend = controlClock()
   const callsByTick: number[] = []
   let callsInTick = 0
+  const recordTick = (): void => {
+    callsByTick.push(callsInTick)
+    callsInTick = 0
+  }
   const unary = (): void => {
     spend(1)
     callsInTick++
-    if (callsInTick > 1) return
-
-    // The first call of a tick arranges for that tick's total to be recorded.
-    setImmediate(() => {
-      callsByTick.push(callsInTick)
-      callsInTick = 0
-    })
+    if (callsInTick === 1) setImmediate(recordTick)
   }
   const { port } = await listening({ routes: new Map([['/t.T/Echo', { unary }]]) })
   // These are the raw frames of 10,000 calls. A client's stream IDs are odd.

@@ -2,7 +2,6 @@ import type { NodeId } from 'synod/internal/core'
 import {
   replay,
   writeExploration,
-  type Envelope,
   type Exploration,
   type Happening,
   type Scene,
@@ -15,6 +14,7 @@ import { violationEvent, type TimedEvent } from './story.ts'
 import type { ExploredLens } from './explored-lens.ts'
 import type { Event, Lens, Past } from './lens.ts'
 import type { Message } from './message.ts'
+import { PathMessages } from './path-messages.ts'
 import { actorOf, marked, phrase, type Phrase } from './phrase.ts'
 import { isSame, type Recorded, type StateSample, type Timeout } from './recording.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -46,7 +46,7 @@ export class ExploredRecording implements Recorded, Past {
   readonly isOver = true
   readonly members: readonly NodeId[]
   /** The messages as the page draws them: arrows from the step that sends each one to the step that delivers it. */
-  readonly messages: Message[] = []
+  readonly messages: Message[]
   readonly story: TimedEvent[] = []
   /** The Byzantine members. */
   readonly liars: readonly NodeId[]
@@ -65,8 +65,8 @@ export class ExploredRecording implements Recorded, Past {
   /** True if the lens describes nothing itself. Every step is then a key event, which gets a headline. */
   private readonly isPlain: boolean
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
-  /** The drawn message for each envelope that is still in the model's network. */
-  private readonly inFlight = new Map<Envelope<unknown>, Message>()
+  /** Builds `messages` from the model's network. */
+  private readonly pathMessages: PathMessages
   /** The names that `isNew` has been called with. */
   private readonly usedNames = new Set<string>()
 
@@ -79,6 +79,8 @@ export class ExploredRecording implements Recorded, Past {
     this.exploration = exploration
     this.lens = lens
     this.say = say
+    this.pathMessages = new PathMessages(say)
+    this.messages = this.pathMessages.all
     this.isPlain = isPlain
     this.scheduler = scheduler?.(space, exploration)
 
@@ -181,59 +183,23 @@ export class ExploredRecording implements Recorded, Past {
     const { member, rest } = actorOf(description, this.members)
     if (member === undefined) return
 
-    // The action also gets a label above the member's lane in the timeline. To ask for such a label, we add a message
-    // from the member to itself that takes no time. Its text is the description without the leading name.
-    const text = rest.replace(/^:? /, '')
-    const { now } = this
-    this.messages.push({ from: member, to: member, sent: now, arrives: now, isMissed: false, kind: 'client', text })
+    // The action also gets a label in the timeline, which is its description without the leading name.
+    this.pathMessages.addLabel(member, rest.replace(/^:? /, ''), this.now)
   }
 
-  /** Describes the delivery or loss of a message, and completes the message that was drawn when it was sent. */
-  private recordDelivery({ envelope, fate }: NonNullable<Happening['delivery']>): void {
-    const { from, to, message: content } = envelope
+  /** Describes the delivery or loss of a message, and completes the line that was drawn when it was sent. */
+  private recordDelivery(delivery: NonNullable<Happening['delivery']>): void {
+    const { from, to, message: content } = delivery.envelope
     const meaning = this.say(content)
-    if (fate === 'lost') this.narrate(phrase`“${meaning.text}” from ${[from]} to ${[to]} is lost`, 'broken')
+    if (delivery.fate === 'lost') this.narrate(phrase`“${meaning.text}” from ${[from]} to ${[to]} is lost`, 'broken')
     else this.narrate(phrase`${[to]} receives “${meaning.text}” from ${[from]}`, 'calm')
 
-    // A message from a member to itself was never drawn.
-    const drawn = this.inFlight.get(envelope)
-    if (drawn === undefined) return
-
-    // Replace the thin line of the message in flight with the finished arrow.
-    const position = this.messages.indexOf(drawn)
-    this.messages[position] = { ...drawn, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
-
-    // If the network has duplicated the message, a second copy is still in flight. So put the thin line back as well.
-    if (fate === 'doubled') this.messages.splice(position, 0, drawn)
-    else this.inFlight.delete(envelope)
+    this.pathMessages.complete(delivery, meaning, this.now)
   }
 
   /** Records the messages that have entered the network, and each member's state. */
   private recordScene({ nodes, messages }: Scene): void {
-    // Forget the messages that are no longer in the network.
-    for (const envelope of this.inFlight.keys()) if (!messages.includes(envelope)) this.inFlight.delete(envelope)
-
-    for (const envelope of messages) {
-      const { from, to, message: content } = envelope
-      if (from === to || this.inFlight.has(envelope)) continue
-
-      // Until it is delivered, a message is drawn as a thin line, which is the kind `other`. `recordDelivery` gives it
-      // its real kind.
-      const { text, isResponse = false } = this.say(content)
-      const drawn: Message = {
-        from,
-        to,
-        sent: this.now,
-        arrives: undefined,
-        isMissed: false,
-        kind: 'other',
-        text,
-        isResponse,
-      }
-      this.inFlight.set(envelope, drawn)
-      this.messages.push(drawn)
-    }
-
+    this.pathMessages.observeNetwork(messages, this.now)
     for (const node of nodes) this.recordLook(node)
   }
 

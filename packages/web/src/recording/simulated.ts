@@ -1,5 +1,4 @@
-import { Malformed, present, type NodeId } from 'synod/internal/core'
-import type { Member } from 'synod/internal/member'
+import { present, type NodeId } from 'synod/internal/core'
 import {
   beginRun,
   writeArtefact,
@@ -14,6 +13,7 @@ import {
   type Violation,
   type World,
 } from 'synod/internal/simulator'
+import { ClientCalls } from './client-calls.ts'
 import { cutsOf, machinesAt, type Cuts } from './faults.ts'
 import {
   administratorStory,
@@ -24,8 +24,8 @@ import {
   type TimedEvent,
 } from './story.ts'
 import type { Event, Lens, Look, Past, Seen } from './lens.ts'
-import type { Meaning, Message } from './message.ts'
-import { phrase, plain } from './phrase.ts'
+import type { Message } from './message.ts'
+import { plain } from './phrase.ts'
 import {
   isSame,
   looksAt,
@@ -36,7 +36,8 @@ import {
   type Timeout,
 } from './recording.ts'
 import { isCheckEnabled, rulesOff, withRulesOff, type SwitchedPlan } from './rule-switch.ts'
-import { StaleReads } from './stale-reads.ts'
+import { SentMessages } from './sent-messages.ts'
+import { TimerDeadlines } from './timer-deadlines.ts'
 
 // Records a run while the simulator executes it, so that the playground can show any moment of it later.
 //
@@ -48,18 +49,16 @@ import { StaleReads } from './stale-reads.ts'
 // - Damage is the concrete harm, such as a lost write, that follows when the student switches a protocol rule off.
 // - A member's live state, from which the lens makes the look, has the type `Node`. A member's name is a `NodeId`.
 
-/** When a member goes down, only this many of the latest messages are searched for those that it misses. */
-const missedSearchMax = 1000
-
-/** A simulated member's timers. The protocol's state does not include their deadlines, but the pictures show them. */
-type WithTimers = Pick<Member<unknown, unknown, unknown>, 'timers'>
-
 /**
  * Runs a plan in the simulator, and records it. The class has three faces: the page reads it as `Recorded` and calls
  * `advance` as time passes, the simulator reports to it as its `RunObserver`, and the lens asks it about the `Past`.
  *
  * A violated invariant normally ends a run. If the student has switched a rule off, the run continues, to show the
- * damage that follows.
+ * damage that follows:
+ *
+ *   Phase                       Driven by          Headlines
+ *   before a violation          `run.advance`      all key events
+ *   after it, with a rule off   `world.runUntil`   only the damage
  */
 export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look>
   implements Recorded, RunObserver<Node>, Past
@@ -68,8 +67,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   readonly unit = 'ms'
   readonly members: readonly NodeId[]
   readonly lens: Lens<Node, Shown>
-  readonly messages: Message[] = []
-  readonly calls: Call[] = []
+  readonly messages: readonly Message[]
+  readonly calls: readonly Call[]
   readonly story: TimedEvent[] = []
   readonly cuts: readonly Cuts[]
   isOver = false
@@ -91,7 +90,9 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
   // What has been recorded, besides the public fields.
   private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
-  private readonly timeoutsById = new Map<NodeId, Timeout[]>()
+  private readonly sentMessages: SentMessages
+  private readonly clientCalls: ClientCalls
+  private readonly deadlines: TimerDeadlines
   /** The looks of all honest members, in the order in which they occurred. The lens searches them for damage. */
   private readonly history: Seen<Shown>[] = []
   /** The trace hash at the violation, where the simulator would have stopped. */
@@ -100,9 +101,6 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   // What is needed to tell the story.
   /** The faults and admin operations that are not in the story yet. */
   private readonly upcoming: TimedEvent[]
-  /** The client requests that have no outcome yet. */
-  private readonly waiting = new Map<ClientOperation, Call>()
-  private readonly staleReads = new StaleReads()
   /** The names that `isNew` has been called with. */
   private readonly usedNames = new Set<string>()
 
@@ -116,6 +114,12 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.loadChecker = loadChecker
     this.lens = lens
     this.cuts = cutsOf(plan)
+
+    this.sentMessages = new SentMessages(lens, (name) => this.isNew(name))
+    this.messages = this.sentMessages.all
+    this.clientCalls = new ClientCalls(lens)
+    this.calls = this.clientCalls.all
+    this.deadlines = new TimerDeadlines(lens.timer)
 
     const adminEvents = administratorStory(plan, (operation) => subject.administration?.describe(operation) ?? '')
     const quorumSize = lens.quorum?.(plan.nodes.length, plan.settings)
@@ -179,29 +183,12 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       const hasNewState = this.history.length > historyLengthBefore
       if (this.violation !== undefined && hasNewState) this.narrateDamage(storyLengthBefore)
 
-      this.recordTimeout(id, member, clock)
+      this.deadlines.observe(id, member, clock, this.now)
     }
   }
 
-  /** Records when the timer that the lens wants to show is due, if that has changed. */
-  private recordTimeout(id: NodeId, member: Simulated | undefined, memberClock: { now(): number }): void {
-    const { timer } = this.lens
-    if (timer === undefined) return
-
-    // A timer's name has the prefix `engine:` in a protocol that replicates the store, and `protocol:` in any other.
-    const { timers } = (member ?? {}) as Partial<WithTimers>
-    const deadline = timers?.deadline(`engine:${timer}`) ?? timers?.deadline(`protocol:${timer}`)
-
-    // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
-    const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - memberClock.now())) / 100
-
-    const timeouts = this.timeoutsById.get(id) ?? []
-    if (timeouts.at(-1)?.due !== due) timeouts.push({ at: this.now, due })
-    this.timeoutsById.set(id, timeouts)
-  }
-
   timeouts(id: NodeId): readonly Timeout[] {
-    return this.timeoutsById.get(id) ?? []
+    return this.deadlines.of(id)
   }
 
   get now(): number {
@@ -332,32 +319,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
   // RunObserver: the simulator calls `sent`, `changed`, `asked` and `ended` as the run proceeds.
 
-  /** Records a message. A duplicated frame has several arrival times, of which only the first is drawn. */
-  sent({ from, to, number, bytes, arrivals: [arrives], fate }: SentFrame): void {
-    const meaning = this.meaningOf(bytes, `${from}>${to}`)
-    const isLost = fate === 'damaged'
-    this.messages.push({
-      from,
-      to,
-      number,
-      sent: this.now,
-      arrives: isLost ? undefined : arrives,
-      isMissed: false,
-      ...meaning,
-    })
-  }
-
-  /** Labels a frame. A retransmission is drawn like a heartbeat, and a frame that cannot be decoded gets no label. */
-  private meaningOf(bytes: Uint8Array, link: string): Meaning {
-    try {
-      const meaning = this.lens.read(bytes)
-      // `isOnce` marks a message whose text can recur on the same link only as a retransmission.
-      const isRepeated = meaning.isOnce === true && !this.isNew(`${link} ${meaning.text}`)
-      return isRepeated ? { ...meaning, kind: 'beat' } : meaning
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      return { kind: 'other', text: '' }
-    }
+  sent(frame: SentFrame): void {
+    this.sentMessages.add(frame, this.now)
   }
 
   /** Records a member's new look, and the sentences about it. `liveState` is undefined while the member is down. */
@@ -373,7 +336,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
     samples.push({ at: this.now, look })
     if (look === undefined) {
-      this.markMissed(id)
+      this.sentMessages.markMissed(id, this.now)
       return
     }
 
@@ -386,54 +349,15 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.narrate(disagreement)
   }
 
-  /** Marks the messages in flight to a member that goes down as lost. */
-  private markMissed(id: NodeId): void {
-    for (const message of this.messages.slice(-missedSearchMax))
-      if (message.to === id && (message.arrives ?? 0) > this.now) message.isMissed = true
-  }
-
   /** Records that a client has sent a request. */
   asked(operation: ClientOperation): void {
-    // Take the lowest row that no waiting call occupies.
-    const busy = new Set([...this.waiting.values()].map(({ row }) => row))
-    let row = 0
-    while (busy.has(row)) row++
-
-    const text = this.lens.describe(operation.operation)
-    const call: Call = { at: this.now, node: operation.node, text, row, ended: undefined }
-    this.calls.push(call)
-    this.waiting.set(operation, call)
+    this.clientCalls.begin(operation, this.now)
   }
 
   /** Records the outcome of a client's request, and describes it in the story. */
   ended(operation: ClientOperation, how: keyof OutcomeCounts, response = ''): void {
-    const call = this.waiting.get(operation)
-    if (call === undefined) return
-
-    this.waiting.delete(operation)
-
-    // `access` is set for a successful read or write of one key. Its `told` is the result of a read.
-    const access = how === 'ok' ? this.lens.access?.(operation.operation, response) : undefined
-    const staleReadEvent = access && this.staleReads.check(call, access, this.now)
-    call.ended =
-      access?.told === undefined
-        ? { at: this.now, how }
-        : { at: this.now, how, told: access.told, isStale: staleReadEvent !== undefined }
-    if (staleReadEvent !== undefined) {
-      this.narrate(staleReadEvent)
-      return
-    }
-
-    // An immediate response only acknowledges the request, and says nothing about the protocol.
-    if (how === 'ok' && call.at === this.now && access === undefined) return
-
-    const phrases = {
-      ok: phrase`The client of “${call.text}” gets the response: ${access?.told ?? 'ok'}`,
-      rejected: phrase`The client of “${call.text}” gets the response: rejected`,
-      unknown: phrase`The client of “${call.text}” never learns the outcome`,
-      unsent: phrase`The client of “${call.text}” cannot reach ${[call.node]}`,
-    }
-    this.narrate({ phrase: phrases[how], tone: how === 'ok' ? 'calm' : 'broken' })
+    const event = this.clientCalls.end(operation, how, response, this.now)
+    if (event !== undefined) this.narrate(event)
   }
 }
 

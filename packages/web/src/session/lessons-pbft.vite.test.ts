@@ -6,11 +6,10 @@ import { matches } from '../pictures/picture.ts'
 import { openLesson } from '../../test/fixtures/session/student.ts'
 
 // The PBFT picture draws what the lessons speak of. `progressAt` groups its messages into a column (a band) for each
-// phase. `#s=NAME&step=N` opens a lesson. That step counts from 1, and the page that `turnTo` takes counts from 0.
+// phase. `#s=NAME&step=N` opens a lesson at that step, which shows the moment `at` of a recorded run.
 
 test('a pre-prepare has a label even if no replica accepts its request', async () => {
-  const reading = await openLesson('#s=a-lying-primary')
-  reading.turnTo(7)
+  const reading = await openLesson('#s=a-lying-primary&step=8')
 
   // A label is a part of the picture with the names `label PHASE REPLICA`.
   const widthForTwoViews = 1400
@@ -31,21 +30,19 @@ test('a relayed new-view message is not drawn if the primary’s has arrived', a
 })
 
 test('the PBFT client has the replies that the lesson speaks of', async () => {
-  const reading = await openLesson('#s=three-phases')
-
-  const repliesByPage = [
-    { page: 5, replies: [] },
-    { page: 7, replies: ['b'] },
-    { page: 8, replies: ['b', 'd'] },
-    { page: 9, replies: ['a', 'b', 'c'] },
+  // The replicas that have replied by each step. The client needs f + 1 = 2 replies.
+  const repliesByStep = [
+    { step: 6, replies: [] },
+    { step: 8, replies: ['b'] },
+    { step: 9, replies: ['b', 'd'] },
+    { step: 10, replies: ['a', 'b', 'c'] },
   ]
 
-  for (const { page, replies } of repliesByPage) {
-    reading.turnTo(page)
-    const { run, at } = reading
+  for (const { step, replies } of repliesByStep) {
+    const { run, at } = await openLesson(`#s=three-phases&step=${step}`)
 
     const client = clientAt(run.record, at, progressAt(run.record, at))
 
-    expect(client, `page ${page}`).toMatchObject({ replies, needed: 2 })
+    expect(client, `step ${step}`).toMatchObject({ replies, needed: 2 })
   }
 })

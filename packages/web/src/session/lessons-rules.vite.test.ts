@@ -20,27 +20,33 @@ test.each([...rules])('the line that the page quotes for the rule %s is in the s
   expect(sourceLines[line.number - 1]?.trim()).toBe(line.before + line.on + line.after)
 })
 
-test.each([...rules])('a lesson shows what happens without the rule %s', async (rule, { extension }) => {
-  // A lesson may have several runs. Find those in which the rule is off, each with the time of its last step. A step
-  // that names no `run` uses the lesson's own plan, and any other run is a variant that overrides parts of that plan.
-  const lastSteps = allLessons.flatMap(([, lesson]) => {
-    const lastStepTimes = new Map(lesson.steps.map(({ run, at }) => [run, at]))
-    return [...lastStepTimes]
-      .filter(([run = '']) => rulesOff({ ...lesson.plan, ...lesson.variants?.[run]?.plan }).includes(rule))
-      .map(([run, at]) => ({ lesson, run, at }))
+/**
+ * Every run that a lesson shows, with the time of its last step and the rules that are off in it. `run` is undefined
+ * for a lesson's own plan. Otherwise it names a variant, which overrides parts of that plan.
+ */
+const shownRuns = allLessons.flatMap(([, lesson]) => {
+  // Of several steps with the same run, the map keeps the last.
+  const lastStepTimes = new Map(lesson.steps.map(({ run, at }) => [run, at]))
+  return [...lastStepTimes].map(([run, lastStepAt]) => {
+    const plan = { ...lesson.plan, ...lesson.variants?.[run ?? '']?.plan }
+    return { lesson, run, lastStepAt, off: rulesOff(plan) }
   })
-  expect(lastSteps).not.toEqual([])
+})
+
+test.each([...rules])('a lesson shows what happens without the rule %s', async (rule, { extension }) => {
+  const runsWithoutRule = shownRuns.filter(({ off }) => off.includes(rule))
+  expect(runsWithoutRule).not.toEqual([])
 
   // A rule that only extends the basic protocol is not needed for safety, so there may be no damage to show.
   if (extension !== undefined) return
 
   const showsAllDamage: boolean[] = []
-  for (const { lesson, run, at } of lastSteps) {
+  for (const { lesson, run, lastStepAt } of runsWithoutRule) {
     const { record } = await beginLessonRun(lesson, run)
     // Simulate past the step, to see whether more damage follows it.
-    record.advance(at + 500)
+    record.advance(lastStepAt + 500)
     const lastDamageAt = record.story.findLast(({ isDamage }) => isDamage === true)?.at ?? Infinity
-    showsAllDamage.push(lastDamageAt <= at)
+    showsAllDamage.push(lastDamageAt <= lastStepAt)
   }
 
   expect(showsAllDamage, 'a step shows all of the damage').toContain(true)

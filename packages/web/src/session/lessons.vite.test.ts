@@ -40,13 +40,18 @@ function factsAt(record: Recorded, at: number): string[] {
   ]
 }
 
-/**
- * Checks one step against its run. Each expected text must be the beginning of a fact. A group of members that the
- * picture outlines is a fact too, such as `voted for a: a, b.`
- */
+/** Checks what one picture of a step shows. `title` names the step in error messages. */
 function expectScene(title: string, shown: Shown, expected: readonly string[]): void {
+  expectFacts(title, shown, expected)
+  expectHighlightsExist(title, shown)
+}
+
+/**
+ * Each expected text must be the beginning of a fact. A group of members that the picture outlines is a fact too, such
+ * as `voted for a: a, b.` No such group may be empty.
+ */
+function expectFacts(title: string, shown: Shown, expected: readonly string[]): void {
   const { record } = shown.run
-  const { focus = [], clients = [] } = shown.scene
   const groups = groupsOf({ record, at: shown.at, scene: shown.scene })
   const facts = [
     ...groups.map(({ label, members }) => `${label}: ${members.join(', ')}.`),
@@ -59,13 +64,19 @@ function expectScene(title: string, shown: Shown, expected: readonly string[]): 
   const isViolation = (fact: string): boolean => fact.startsWith('violation: ')
   expect(facts.some(isViolation), `${title}: ${facts.at(-1)}`).toBe(expected.some(isViolation))
 
-  // The highlighted parts exist, both on a phone and on a wide screen.
+  for (const { label, members } of groups) expect(members, `${title}: ${label}`).not.toEqual([])
+}
+
+/** The parts that a step highlights (`focus`) must exist on a phone and on a wide screen, and so must its clients. */
+function expectHighlightsExist(title: string, shown: Shown): void {
+  const { record } = shown.run
+  const { focus = [], clients = [] } = shown.scene
+
   for (const parts of [partsOf(shown, phoneWidth), partsOf(shown, desktopWidth)]) {
     const absent = focus.filter((each) => !parts.some((names) => matches(each, names)))
     expect(absent, `${title}: the parts are ${parts.map((names) => names.join(' ')).join(', ')}`).toEqual([])
   }
 
-  for (const { label, members } of groups) expect(members, `${title}: ${label}`).not.toEqual([])
   for (const index of clients) expect(record.calls[index], `${title}: client ${index}`).toBeDefined()
 }
 
@@ -81,6 +92,7 @@ describe.each(allLessons)('%s', (name, lesson) => {
       reading.turnTo(page)
       const { record } = reading.run
       expectScene(title, reading, expected)
+      // A step may show a second run beside the first.
       if (beside !== undefined) expectScene(title, present(reading.beside, 'the second run is shown'), beside.expect)
 
       // `{a}` in a text names a member.

@@ -1,5 +1,4 @@
 import type { Picture } from '../pictures/picture.ts'
-import type { MessageKind } from '../recording/message.ts'
 import type { Record as StartRecording } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
@@ -8,6 +7,7 @@ import { until } from './edits.ts'
 import type { StartedRun } from './runs.ts'
 import { Scale } from './scale.ts'
 import { simulateInSlices, type Seek } from './slices.ts'
+import { isQuiet, keyEventTimes, visibleMoments } from './visible-moments.ts'
 
 /** The simulation stays this far ahead of the picture, so that the timeline can show what comes next. */
 const lookaheadMs = 120
@@ -15,7 +15,7 @@ const lookaheadMs = 120
 const messageWidthPx = 30
 /** How long the student watches such a message travel, in real time. */
 const messagePlayingMs = 250
-/** Playback is this many times as fast while nothing visible happens. */
+/** Playback is this many times as fast while nothing visible happens (`isQuiet`). */
 const quietSpeedUp = 4
 /** A change of the playback speed takes about this long, in real time. */
 const speedEasingMs = 200
@@ -24,9 +24,6 @@ const stepMaxMs = 5000
 /** The zoom levels of the timeline, as factors of `messageWidthPx`. */
 const zoomFactors = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
 const initialZoomFactor = 1.25
-// The test for a quiet period runs in every frame, so it examines only this many of the latest messages and events.
-const quietCheckMessages = 500
-const quietCheckEvents = 20
 /** Moments that are closer than this count as the same. */
 const epsilon = 1e-6
 
@@ -38,7 +35,11 @@ type FindGoal = (record: Recorded) => number | undefined
  *
  * Going back is a lookup in the recording. Going forward may have to simulate more of the run first. That is done in
  * short slices, so the page stays responsive, and the student may ask for another moment meanwhile. The request in
- * progress is held in `seek`. A newer request replaces it there, and the older one then gives up.
+ * progress is held in `seek`. A newer request replaces it there, and the older one then gives up:
+ *
+ *   goTo(9000)   `seek` aims at 9,000 ms. The page still shows the previous moment.
+ *   goTo(2000)   `seek` now aims at 2,000 ms, and `at` becomes 2,000 once the run has got there. The first request
+ *                notices after its current slice that `seek` is no longer its own, and returns without any effect.
  *
  * The recording (`record`) includes the run's `plan`, which is its script of faults and requests, and its `story`,
  * which is the list of events that the page narrates. When the student makes a move, the plan changes, and a new
@@ -205,7 +206,7 @@ export class Player {
     const { typicalLatency } = record
 
     // Hurry through quiet periods. A complete run does not need that, because its timeline has folded them.
-    const shouldHurry = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency)
+    const shouldHurry = !this.isComplete && isQuiet(record, at, at + 2 * typicalLatency)
     const targetSpeed = shouldHurry ? speed * quietSpeedUp : speed
     this.easedSpeed += (targetSpeed - this.easedSpeed) * Math.min(1, passedMs / speedEasingMs)
 
@@ -217,18 +218,6 @@ export class Player {
     record.advance(time + lookaheadMs)
     this.setMoment(time)
     this.pauseIfStopWasPassed(at)
-  }
-
-  /** Whether nothing but heartbeats and housekeeping happens in a period. Only the latest messages and events count. */
-  private isQuiet(from: number, to: number): boolean {
-    const { messages, story } = this.record
-    const hasTraffic = messages.slice(-quietCheckMessages).some(({ kind, sent, arrives = sent }) => {
-      return isEyeCatching(kind) && sent < to && arrives > from
-    })
-    if (hasTraffic) return false
-
-    // An event shortly before the period counts too, so that playback does not speed up right after it.
-    return !story.slice(-quietCheckEvents).some(({ at }) => at > from - this.record.typicalLatency && at < to)
   }
 
   /** The time at which a student's move enters the plan: the current moment, rounded up to 0.1 ms for short links. */
@@ -257,22 +246,4 @@ export class Player {
     await shortened.finish()
     return shortened.artefact()
   }
-}
-
-/** False for heartbeats (`beat`) and housekeeping (`other`), which go on all the time. */
-function isEyeCatching(kind: MessageKind): boolean {
-  return kind !== 'beat' && kind !== 'other'
-}
-
-/** The times at which something visible happens, in order: messages, client requests and events. */
-function visibleMoments({ messages, calls, story }: Recorded): readonly number[] {
-  const moments = story.map(timeOf)
-  for (const { kind, sent, arrives = sent } of messages) if (isEyeCatching(kind)) moments.push(sent, arrives)
-  for (const { at, ended } of calls) moments.push(at, ended?.at ?? at)
-  return moments.toSorted((a, b) => a - b)
-}
-
-/** The times of the key events. */
-function keyEventTimes({ story }: Recorded): readonly number[] {
-  return story.filter(({ isKeyEvent }) => isKeyEvent === true).map(timeOf)
 }

@@ -1,33 +1,15 @@
 import type { NodeId } from 'synod/internal/core'
 import { ArtefactUnreadable, writeArtefact } from 'synod/internal/simulator'
 import type { Message } from '../recording/message.ts'
-import type { Recorded } from '../recording/recording.ts'
-import { rulesOff, type SwitchedPlan } from '../recording/rule-switch.ts'
+import type { SwitchedPlan } from '../recording/rule-switch.ts'
 import type { Edit } from './moves.ts'
-import { goalTime, objectionTo, playSolution, type ShownMove } from './challenge.ts'
-import { readLesson } from './course.ts'
-import { until } from './edits.ts'
-import type { Challenge } from './lesson.ts'
-import { challengeLink, linkMax, readAddress, runLink, scenarioLink, type Address } from './link.ts'
+import { objectionTo } from './challenge.ts'
+import { challengeLink, linkMax, readAddress, runLink, scenarioLink } from './link.ts'
+import { Navigation, type Origin, type PageUpdates } from './navigation.ts'
 import type { Seek } from './slices.ts'
-import { Player } from './player.ts'
-import { Reading } from './reading.ts'
-import { beginArtefact, beginFile, beginLessonRun, type StartedRun } from './runs.ts'
-
-/** Where a run in free play comes from. */
-interface Origin {
-  readonly title: string
-  /** The name of the lesson that the run belongs to. */
-  readonly lesson?: string
-  /** A lesson may have further runs besides its own, which are called variants. This names the one that is shown. */
-  readonly variant?: string | undefined
-  /** The protocol rules that were already off when the run was opened, as opposed to those the student switched off. */
-  readonly omitted: readonly string[]
-  /** Set if the student is working on the lesson's challenge: a goal to reach with certain moves. */
-  readonly challenge?: Challenge
-  /** Set if the run shows the challenge's solution. */
-  readonly solution?: readonly ShownMove[]
-}
+import type { Player } from './player.ts'
+import type { Reading } from './reading.ts'
+import { beginFile } from './runs.ts'
 
 /**
  * One version of a run: its plan, and the moment that is shown. A plan is the run's script of faults and client
@@ -51,8 +33,8 @@ export interface Work extends Version {
  * can play and change (free play, `player` is set), or the front page (neither is set). The views read the session's
  * fields and call its methods, and main.tsx calls `open` whenever the URL changes.
  *
- * Opening anything is asynchronous, and the student may navigate again meanwhile. Each navigation therefore carries an
- * `isWanted` function, and changes the page only if no later navigation has begun.
+ * A `Navigation` loads each lesson or run. That is asynchronous, and the student may navigate again meanwhile. So after
+ * each `await`, the methods here continue only if their navigation is still the latest (`isWanted`).
  */
 export class Session {
   reading: Reading | undefined
@@ -89,13 +71,14 @@ export class Session {
    * from the browser's history. If it is given, its run is opened instead, and the student's moves are restored.
    */
   async open(hash: string, fetchServedRun: () => Promise<string>, work?: Work): Promise<void> {
-    const isWanted = this.beginNavigation()
+    const navigation = this.beginNavigation()
+    const { isWanted } = navigation
     const originalHash = work?.hash ?? hash
     this.isLoading = true
 
     try {
       const address = await readAddress(originalHash)
-      await this.openAddress(address, fetchServedRun, isWanted)
+      await navigation.openAddress(address, fetchServedRun)
       if (!isWanted()) return
 
       if (address.type !== 'file') this.hash = originalHash
@@ -122,16 +105,53 @@ export class Session {
 
   /** Opens a replay file at its end. Throws an error that says why it cannot. */
   async openArtefact(text: string, file = 'run.json'): Promise<void> {
-    const isWanted = this.beginNavigation()
-    await this.showFile(await beginFile(file, text), isWanted)
+    const navigation = this.beginNavigation()
+    await navigation.openFile(await beginFile(file, text))
   }
 
-  /** Supersedes all earlier navigations. Returns a function that tells whether this one is still the latest. */
-  private beginNavigation(): () => boolean {
-    const navigation = ++this.navigationCount
+  /** Starts the current challenge again: for another attempt, or to play its solution. */
+  async restartChallenge(withSolution: boolean): Promise<void> {
+    const { lesson } = this.origin
+    if (lesson === undefined) return
+
+    // The moves of the previous attempt must not come back after a reload.
+    this.saveWork?.(undefined)
+    const navigation = this.beginNavigation()
+    await navigation.openChallenge(lesson, withSolution)
+    if (navigation.isWanted() && !withSolution) this.hash = challengeLink(lesson)
+  }
+
+  /** Supersedes all earlier navigations. */
+  private beginNavigation(): Navigation {
+    const number = ++this.navigationCount
     // Any address that was being opened is abandoned now.
     this.isLoading = false
-    return () => navigation === this.navigationCount
+    return new Navigation(this.pageUpdates(), () => number === this.navigationCount)
+  }
+
+  private pageUpdates(): PageUpdates {
+    return {
+      showProgressOf: (loading) => {
+        this.beingLoaded = loading
+      },
+      showFrontPage: () => this.clear(),
+      showLesson: (reading) => {
+        this.clear()
+        this.reading = reading
+      },
+      showRun: (player, origin) => {
+        this.clear()
+        this.player = player
+        this.origin = origin
+        this.selected = player.record.members[0] ?? ''
+      },
+      play: () => {
+        if (this.player !== undefined) this.player.isPlaying = true
+      },
+      showNotice: (text) => {
+        this.notice = text
+      },
+    }
   }
 
   private clear(): void {
@@ -142,116 +162,6 @@ export class Session {
     this.hash = undefined
     this.notice = ''
     this.versions.length = 0
-  }
-
-  private async openAddress(
-    address: Address,
-    fetchServedRun: () => Promise<string>,
-    isWanted: () => boolean,
-  ): Promise<void> {
-    switch (address.type) {
-      case 'course':
-        this.clear()
-        return
-      case 'lesson':
-        return this.showLesson(address.name, address.page, isWanted)
-      // Free play on a lesson's run.
-      case 'scenario': {
-        const { name, variant, at } = address
-        const lesson = await readLesson(name)
-        const origin = { title: lesson.listing.title, lesson: name, variant, omitted: rulesOff(lesson.plan) }
-        const started = await beginLessonRun(lesson, variant)
-        return this.showRun(started, at, origin, isWanted)
-      }
-      case 'challenge':
-        return this.showChallenge(address.name, /* withSolution */ false, isWanted)
-      // The link itself contains a replay file.
-      case 'run': {
-        const started = await beginArtefact(address.run)
-        return this.showRun(started, address.at, { title: 'Shared run' }, isWanted)
-      }
-      case 'file': {
-        const replayFile = await fetchServedRun()
-        const started = await beginArtefact(replayFile)
-        return this.showFile(started, isWanted)
-      }
-    }
-  }
-
-  private async showLesson(name: string, page: number, isWanted: () => boolean): Promise<void> {
-    const reading = new Reading(name, await readLesson(name))
-    this.beingLoaded = reading
-    await reading.load(isWanted)
-    if (!isWanted()) return
-
-    this.clear()
-    reading.turnTo(page)
-    this.reading = reading
-  }
-
-  /** Starts the current challenge again: for another attempt, or to play its solution. */
-  async restartChallenge(withSolution: boolean): Promise<void> {
-    const { lesson } = this.origin
-    if (lesson === undefined) return
-
-    // The moves of the previous attempt must not come back after a reload.
-    this.saveWork?.(undefined)
-    const isWanted = this.beginNavigation()
-    await this.showChallenge(lesson, withSolution, isWanted)
-    if (isWanted() && !withSolution) this.hash = challengeLink(lesson)
-  }
-
-  private async showChallenge(name: string, withSolution: boolean, isWanted: () => boolean): Promise<void> {
-    const lesson = await readLesson(name)
-    const { challenge, listing } = lesson
-    const started = await beginLessonRun(lesson, challenge.run)
-
-    // The student's moves replace whatever the lesson's plan does after the challenge starts. So start the run again,
-    // with its plan cut off there. A run that cannot be changed lacks `plan` or `begin`, and is used as it is.
-    const { plan } = started.record
-    const shortenedRecord = plan && started.begin?.(until(plan, challenge.at))
-    const record = shortenedRecord ?? started.record
-
-    const origin = { title: listing.title, lesson: name, challenge, omitted: rulesOff(lesson.plan) }
-    if (!withSolution) return this.showRun({ ...started, record }, challenge.at, origin, isWanted)
-
-    // The solution's moves are made in a hidden player. The resulting run is then played from the challenge's start.
-    const solver = new Player({ ...started, record })
-    this.beingLoaded = solver
-    const solution = await playSolution(challenge, solver)
-
-    await this.showRun({ ...started, record: solver.record }, challenge.at, { ...origin, solution }, isWanted)
-    if (isWanted() && this.player !== undefined) this.player.isPlaying = true
-  }
-
-  private async showFile(started: StartedRun, isWanted: () => boolean): Promise<void> {
-    await this.showRun(started, 'end', { title: 'Replay file' }, isWanted)
-
-    // A trace is the hash of all events of a run. `started.trace` comes from the file, and the other from the replay.
-    const hasDiverged = started.trace !== undefined && started.trace !== started.record.trace
-    if (isWanted() && hasDiverged)
-      this.notice = 'This replay differs from the recorded run. The file was edited, or written by another version.'
-  }
-
-  /** Simulates a run up to a moment, and then shows it in free play. */
-  private async showRun(
-    started: StartedRun,
-    at: number | 'end',
-    origin: Partial<Origin> & Pick<Origin, 'title'>,
-    isWanted: () => boolean,
-  ): Promise<void> {
-    if (!isWanted()) return
-
-    const findGoal = (record: Recorded): number | undefined => origin.challenge && goalTime(origin.challenge, record)
-    const player = new Player(started, findGoal)
-    this.beingLoaded = player
-    await (at === 'end' ? player.goToEnd() : player.goTo(at))
-    if (!isWanted()) return
-
-    this.clear()
-    this.player = player
-    this.origin = { omitted: rulesOff(started.record.plan), ...origin }
-    this.selected = started.record.members[0] ?? ''
   }
 
   /** Set while a run is being simulated up to the requested moment. */

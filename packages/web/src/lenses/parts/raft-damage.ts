@@ -105,7 +105,11 @@ function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
 
 /**
  * Describes what it means that a member lacks committed entries. A follower may only be behind, which is harmless. The
- * three cases below are the stages of a real loss.
+ * three cases below are the stages of a real loss. For example, after a has committed `x = 1` at index 2:
+ *
+ * 1. c is elected, although it lacks that entry.
+ * 2. c overwrites index 2 in a's log.
+ * 3. c commits its own entry at index 2.
  */
 function describeLoss(member: Seen<TermLook>, previousLook: Look | undefined, missing: CommittedEntry[]): Damage[] {
   // One entry serves as the example, and a client's write makes the best one.

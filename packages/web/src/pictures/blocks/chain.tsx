@@ -38,26 +38,10 @@ interface ChainProps extends PictureProps {
  * - The other elements are `tip ID`, `member ID`, `decided ID`, `tally ID of-ID` and `network`.
  */
 export function Chain({ panels, ...props }: ChainProps): JSX.Element {
-  const { record, at, width, height: pictureHeight, scene } = props
+  const { record, at, scene } = props
   const Panel = scene?.view === 'network' ? Network : panels[scene?.view ?? '']
-  const isWide = width >= 600
-  const isTall = isWide && pictureHeight >= 640
-  // On a phone, the tree grows downward, and gets the height that the panel or the table leaves.
-  const phoneTreeHeight = pictureHeight - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
-
-  // A long chain does not fit, so only some block heights are shown.
   const tree = treeAt(record, at)
-  const fittingCount = Math.floor(isWide ? width / columnMin : phoneTreeHeight / rowMin)
-  const blockHeights = heightsToShow(tree, Math.max(4, fittingCount))
-
-  // The blocks are placed on a grid with two coordinates. `step` counts the shown blocks along a chain, and `lane`
-  // counts the branches side by side.
-  const placed = layOut(tree, blockHeights)
-  const stepCount = blockHeights.length
-  const laneCount = Math.max(0, ...placed.map(({ lane }) => lane + 1))
-  const geometry = isWide
-    ? across(width, stepCount, laneCount, isTall)
-    : down(width, phoneTreeHeight, stepCount, laneCount)
+  const { isWide, isTall, blockHeights, placed, geometry } = fitToScreen(tree, props, Panel !== undefined)
 
   return (
     <div class={`blocks ${isWide ? 'across' : 'downward'}${isTall ? ' tall' : ''}`}>
@@ -92,6 +76,39 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
       )}
     </div>
   )
+}
+
+/** A tree as it is drawn on one screen. */
+interface FittedTree {
+  /** On a wide screen the chain grows to the right, and on a phone it grows downward. */
+  readonly isWide: boolean
+  /** Whether a wide screen also has space for larger blocks, and for the ring of members. */
+  readonly isTall: boolean
+  /** A long chain does not fit, so only the blocks at these heights are shown. */
+  readonly blockHeights: readonly number[]
+  /** The shown blocks on a grid: `step` counts them along a chain, and `lane` counts the branches side by side. */
+  readonly placed: readonly Placed[]
+  /** Converts that grid to pixels. */
+  readonly geometry: Geometry
+}
+
+function fitToScreen(tree: Tree, { record, width, height }: PictureProps, hasPanel: boolean): FittedTree {
+  const isWide = width >= 600
+  const isTall = isWide && height >= 640
+  // On a phone, the tree gets the height that the panel or the table leaves.
+  const phoneTreeHeight = height - (hasPanel ? panelHeight : headingsHeight + memberRow * record.members.length)
+
+  const fittingCount = Math.floor(isWide ? width / columnMin : phoneTreeHeight / rowMin)
+  const blockHeights = heightsToShow(tree, Math.max(4, fittingCount))
+  const placed = layOut(tree, blockHeights)
+
+  const stepCount = blockHeights.length
+  const laneCount = Math.max(0, ...placed.map(({ lane }) => lane + 1))
+  const geometry = isWide
+    ? across(width, stepCount, laneCount, isTall)
+    : down(width, phoneTreeHeight, stepCount, laneCount)
+
+  return { isWide, isTall, blockHeights, placed, geometry }
 }
 
 /** Whether blocks are left out between this one and its nearest shown ancestor. */

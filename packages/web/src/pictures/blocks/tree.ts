@@ -118,7 +118,15 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
   return distinctHeights.slice(0, count).toSorted((a, b) => a - b)
 }
 
-/** Places the blocks at the given heights. A block's first child stays in its lane, and any other starts a branch. */
+/**
+ * Places the blocks at the given heights. A block's first child stays in its lane, and any other starts a branch. In
+ * this example, the heights 1 to 4 are left out, so the block at height 5 is linked to the genesis block:
+ *
+ *   height   0       5     6     7
+ *   step     0       1     2     3
+ *   lane 0   o - - - o --- o --- o
+ *   lane 1            \--- o
+ */
 export function layOut(tree: Tree, heights: readonly number[]): readonly Placed[] {
   const shown = heights.flatMap((height) => [...tree.values()].filter((block) => block.height === height))
   const shownAncestorOf = (block: TreeBlock): TreeBlock | undefined => {

@@ -41,29 +41,43 @@ export function isValid(record: Recorded, { said: { chain, round, isSigned } }: 
 
 export type MemberProps = PictureProps & Layout & { readonly id: NodeId }
 
+/** The size of the cards in one stack. */
+interface CardShape {
+  readonly width: number
+  readonly height: number
+  /** A card normally has two lines: the value, and its chain. A card that is squeezed too low for that has one. */
+  readonly isOneLine: boolean
+  /** Whether a card with one line has been made wide enough for both texts, because the column allows it. */
+  readonly isWidened: boolean
+}
+
+function cardShape({ roundWidth, laneHeight, cardWidth, cardHeight }: Layout, cardCount: number): CardShape {
+  const height = Math.min(cardHeight, laneHeight / cardCount - 4)
+  const isOneLine = height < 30
+  const isWidened = isOneLine && roundWidth > 200
+  return { width: isWidened ? 130 : cardWidth, height, isOneLine, isWidened }
+}
+
+/** The text on a message's card: its value, and its chain as `✓a ✓b` if it is signed, or else as `a › b`. */
+function linesOf({ said: { value, chain, isSigned } }: Relay, { width, isOneLine, isWidened }: CardShape): string[] {
+  // A narrow card has no space for a check mark before each of three or more signers.
+  const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
+  const chainText = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
+
+  if (!isOneLine) return [value, chainText]
+  return [isWidened ? `${value} ${chainText}` : value]
+}
+
 /** The messages of one round to one member. If they do not all fit, the last card counts the rest. */
 export function Inbox(props: MemberProps & { readonly left: number; readonly relays: readonly Relay[] }): JSX.Element {
-  const { record, at, part, id, left, relays, roundWidth, laneHeight, cardWidth, cardHeight, yOf } = props
+  const { record, at, part, id, left, relays, roundWidth, laneHeight, cardHeight, yOf } = props
   const cardsMax = Math.max(2, Math.floor(laneHeight / (cardHeight + 4)))
   // The cards are stacked in the order of their senders' lanes, so that the arrows do not cross.
   const shown = relays.toSorted((a, b) => yOf(a.from) - yOf(b.from)).slice(0, cardsMax)
 
-  // A card normally has two lines: the value, and its chain. A card that is squeezed too low for that has one line,
-  // and is made wide enough for both if the column allows it.
-  const height = Math.min(cardHeight, laneHeight / shown.length - 4)
-  const isOneLine = height < 30
-  const isWidened = isOneLine && roundWidth > 200
-  const width = isWidened ? 130 : cardWidth
+  const shape = cardShape(props, shown.length)
+  const { width, height } = shape
   const x = left + roundWidth - width - 7
-
-  const linesOf = ({ said: { value, chain, isSigned } }: Relay): string[] => {
-    // A narrow card has no space for a check mark before each of three or more signers.
-    const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
-    const chainText = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
-
-    if (!isOneLine) return [value, chainText]
-    return [isWidened ? `${value} ${chainText}` : value]
-  }
 
   return (
     <>
@@ -72,7 +86,7 @@ export function Inbox(props: MemberProps & { readonly left: number; readonly rel
         // The stack is centered on the member's line.
         const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
         const isOverflowCard = i === cardsMax - 1 && relays.length > cardsMax
-        const lines = isOverflowCard ? [`${relays.length - i} more`] : linesOf(relay)
+        const lines = isOverflowCard ? [`${relays.length - i} more`] : linesOf(relay, shape)
 
         return (
           <>

@@ -57,8 +57,11 @@ function ownCheckpoint({ checkpoints: [, own] }: Entry): Checkpoint {
 
 /**
  * A grid with a column of blocks for each epoch, and an arrow for each link that has votes. If `surrounded` is given,
- * one more arrow shows a forbidden "surround vote", which begins one epoch before that link and ends one epoch after
- * it.
+ * one more arrow shows a forbidden "surround vote", which begins one epoch before that link and ends one epoch after:
+ *
+ *   epoch           1     2     3     4
+ *   surrounded            o --> o
+ *   surround vote   o --------------> o
  */
 export function Epochs({
   chain,

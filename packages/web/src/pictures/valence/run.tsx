@@ -1,9 +1,7 @@
-import type { ComponentChildren, JSX } from 'preact'
-import type { PaxosLook } from '../../lenses/paxos/look.ts'
+import type { JSX } from 'preact'
 import { phrase } from '../../recording/phrase.ts'
-import { lastLookAt } from '../../recording/recording.ts'
-import { hueOf } from '../../view/hues.ts'
 import { Words } from '../../view/words.tsx'
+import { Bit, Configuration } from './configuration.tsx'
 import { Edge, zoneOf, type ViewProps } from './zones.tsx'
 
 // The views of the playground's FLP picture that show the real run and its possible starts. Each configuration is drawn
@@ -59,57 +57,6 @@ export function LatestSteps(props: ViewProps): JSX.Element {
         ))}
       </div>
     </>
-  )
-}
-
-/** A 0 or a 1 in its color, or a dash if there is no value. */
-function Bit({ value = '' }: { readonly value: string | undefined }): JSX.Element {
-  return value === '' ? (
-    <span>–</span>
-  ) : (
-    <b class="valence-bit" style={{ '--hue': hueOf(value) }}>
-      {value}
-    </b>
-  )
-}
-
-/** A table of each member's Paxos state at one step, in the column of its zone. */
-function Configuration({ record, scheduler, at, part }: ViewProps): JSX.Element {
-  const { members } = record
-  const { futures = [] } = scheduler.junction(at) ?? {}
-  const zone = zoneOf(futures.length === 1 ? futures[0]?.value : undefined)
-  const looks = members.map((id) => lastLookAt(record, id, at) as PaxosLook | undefined)
-
-  const renderRow = (label: string, cells: ComponentChildren): JSX.Element => (
-    <>
-      <small>{label}</small>
-      {cells}
-    </>
-  )
-
-  return (
-    <div
-      class={`valence-state ${zone} ${part(`state-${at}`, zone)}`}
-      style={{ gridTemplateColumns: `auto repeat(${members.length}, 1fr)` }}
-    >
-      {renderRow(
-        `step ${at}`,
-        members.map((id) => <b>{id}</b>),
-      )}
-      {at === 0 &&
-        renderRow(
-          'input',
-          looks.map((look) => <Bit value={look?.input} />),
-        )}
-      {renderRow(
-        'promised',
-        looks.map((look) => <span>{look?.promised === '' ? '–' : look?.promised}</span>),
-      )}
-      {renderRow(
-        'accepted',
-        looks.map((look) => <Bit value={look?.accepted} />),
-      )}
-    </div>
   )
 }
 
@@ -170,8 +117,8 @@ export function WholeRun(props: ViewProps): JSX.Element {
   const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
 
   const renderDetour = (step: number, i: number): JSX.Element => {
-    // `released` is the first step that no longer holds the message. That step delivers it, so the configuration in
-    // which it has arrived has the next number.
+    // If the message is held in steps 25 and 26, then step 27 delivers it (`released`), and it has arrived in
+    // configuration 28.
     const released = range(step, at - 1).find((later) => !isHeld(later))
     const stepsSincePreviousDetour = step - (starts[i - 1] ?? 0)
     return (

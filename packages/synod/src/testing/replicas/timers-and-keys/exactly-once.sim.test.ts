@@ -9,25 +9,26 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // Its outcome contains the time, so a second execution would have a different one. `replicas.replica()` is a random
 // member, and `heal()` ends the random faults.
 
+const ids = Array.from({ length: 20 }, (_, id) => id)
+
+/** The events of all jobs. The machine rejects an ID that ends in 7, and then emits nothing. */
+function expectedEvents(hasTimers: boolean): string[] {
+  return ids.filter((id) => id % 10 !== 7).flatMap((id) => (hasTimers ? [`added ${id}`, `ran ${id}`] : `added ${id}`))
+}
+
+/** The options by which the cluster recognizes a repeated call: a key, or for every third job a sequence number. */
+function deduplicationOptions(id: number) {
+  // With `lowest` and `since` at 0, the client still waits for all its calls, and began with the cluster.
+  return id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
+}
+
 test.each(settings)('each command, timer and event happens once despite faults: $engine', async (setting) => {
   await simulateReplicas({ machine: jobMachine, ...setting }, async (replicas) => {
     const hasTimers = setting.engine !== 'pbft'
+    const expected = expectedEvents(hasTimers)
     const retried = async <Result>(call: () => Promise<Result>): Promise<Result> => retryUntilOutcome(replicas, call)
 
-    // With PBFT, a member cannot verify that an outcome from a snapshot belongs to the client's command.
-    const unverified = Symbol('unverified')
-    const tolerateUnverified = (error: unknown): symbol => {
-      if (setting.engine === 'pbft' && error instanceof Unknown && error.detail.code === 'forgotten') return unverified
-      throw error
-    }
-
-    const ids = Array.from({ length: 20 }, (_, id) => id)
-    // The machine rejects an ID that ends in 7, and then emits nothing.
-    const expected = ids
-      .filter((id) => id % 10 !== 7)
-      .flatMap((id) => (hasTimers ? [`added ${id}`, `ran ${id}`] : `added ${id}`))
-
-    // The subscriber reconnects to a random member after every sixth event.
+    // The subscriber collects the events in `seen`. After every sixth event, it reconnects to a random member.
     const first = await retried(async () => replicas.replica().read((_, { position }) => position))
     const seen: { position: string; event: string }[] = []
     const listen = async (): Promise<void> => {
@@ -41,12 +42,19 @@ test.each(settings)('each command, timer and event happens once despite faults: 
       while (seen.length < expected.length) await retried(listen)
     }
 
-    // Each job is added twice at once, under one key or one client sequence number. Both calls must have one outcome.
+    // With PBFT, a member cannot verify that an outcome from a snapshot belongs to the client's command. Such a call
+    // is left out of the comparison below.
+    const unverified = Symbol('unverified')
+    const tolerateUnverified = (error: unknown): symbol => {
+      if (setting.engine === 'pbft' && error instanceof Unknown && error.detail.code === 'forgotten') return unverified
+      throw error
+    }
+
+    // The writer adds each job twice at once. Both calls must get the same result, or the same error text.
     const addTwice = async (id: number): Promise<void> => {
       await replicas.sleep(100 * id)
       const job = hasTimers ? { id, delay: replicas.choose(1500) } : { id }
-      // With `lowest` and `since` at 0, the client still waits for all its calls, and began with the cluster.
-      const options = id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
+      const options = deduplicationOptions(id)
       const propose = async () => replicas.replica().propose(['add', job], options).catch(tolerateUnverified)
       const add = async () => retried(propose).catch(String)
       const outcomes = await Promise.all([add(), add()])

@@ -16,11 +16,15 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // A command that is repeated with the same _key_ takes effect only once, until the key expires after `keyRetention`.
 //
 // `diaryV1` counts how often each name was written. `replicas.replica()` is a random member, and `heal()` ends the
-// random faults. A member reads the simulation's options each time that it starts.
+// random faults.
+//
+// A member reads the simulation's `options` each time that it starts. So a test reconfigures a member by assigning to
+// `options.keyRetention`, and then restarting that member.
 
 test.each(settings)('the longest retention among the members applies to stored keys: $engine', async (setting) => {
   const options = { machine: diaryV1, ...setting, seeds: 1, keyRetention: hour }
   await simulateReplicas(options, async (replicas) => {
+    // Always uses the same key, so the count stays at `{ k: 1 }` for as long as the cluster remembers that key.
     const writeAndRead = async (): Promise<object> => {
       await replicas.replica().commands.write('k', { key: 'k' })
       return replicas.replica().read(entriesOf)

@@ -6,6 +6,7 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // A command that is repeated with the same _key_ takes effect only once, and returns its first result.
 
 test('keys and timers outlast a switch of the version', async () => {
+  // Version 1 appends its command to a text, and schedules the command "b". Version 2 appends in capitals.
   const upgradeFrom = versioned({
     version: 1,
     initial: () => '',
@@ -41,7 +42,8 @@ test('an empty key is rejected', async () => {
 
 test('a repeated key ignores the order of fields, and values that the schema generates', async () => {
   let generated = 0
-  // A validator in the Standard Schema format, which replaces each input with a new number.
+  // A validator in the Standard Schema format, which replaces the first input with 1, the second with 2, and so on. The
+  // command returns that number, so a repetition that was executed again would not return 1.
   const inputs = { set: { '~standard': { validate: () => ({ value: ++generated }) } } }
   const register = versioned({
     version: 1,

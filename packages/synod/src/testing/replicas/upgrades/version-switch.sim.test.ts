@@ -25,19 +25,25 @@ test.each(engines)(
   'a rolling upgrade under faults applies each command once, by one version: $engine',
   async (setting) => {
     await simulateReplicas({ machine: v1, upgradeFrom: v0, ...setting }, async (replicas) => {
+      // For each item: "v0", "v1" or "rejected". An item whose outcome is unknown is left out.
       const results = new Map<number, string>()
+      const propose = async (item: number): Promise<void> => {
+        try {
+          results.set(item, await replicas.replica().propose(item))
+        } catch (error) {
+          if (error instanceof Rejected) results.set(item, 'rejected')
+          else if (!(error instanceof Unknown)) throw error
+        }
+      }
+
       // A client keeps proposing during the upgrade, and sends five more items after it.
       let isUpgraded = false
-      let last = Infinity
       const client = async (): Promise<void> => {
-        for (let item = 0; item <= last; item++) {
-          try {
-            results.set(item, await replicas.replica().propose(item))
-          } catch (error) {
-            if (error instanceof Rejected) results.set(item, 'rejected')
-            else if (!(error instanceof Unknown)) throw error
-          }
-          if (last === Infinity && isUpgraded) last = item + 5
+        let itemsSinceUpgrade = 0
+        for (let item = 0; itemsSinceUpgrade <= 5; item++) {
+          await propose(item)
+          // The first item that is counted is the one during which the upgrade has finished.
+          if (isUpgraded) itemsSinceUpgrade++
           await replicas.sleep(replicas.choose(100))
         }
       }
@@ -60,7 +66,8 @@ test.each(engines)(
       }
       for (const [item, result] of results) expect(appliedBy(item)).toBe(result)
 
-      // Time never goes back, and no random number repeats.
+      // `v1` stores the time (`at`) and a random number (`drawn`) with each item. Time never goes back, and no random
+      // number repeats.
       const times = log.added.map(({ at }) => at)
       expect(times).toEqual(times.toSorted((a, b) => a - b))
       expect(new Set(log.added.map(({ drawn }) => drawn)).size).toBe(added.length)
