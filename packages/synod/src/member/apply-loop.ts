@@ -56,12 +56,18 @@ const ended: ApplyStage = { type: 'ended' }
  * The loop is always in one stage, `state.stage`. While it is `idle`, an output is carried out at once. In every other
  * stage, outputs wait in a backlog:
  *
- * - `yielding`: the state machine has run for a whole time slice (some milliseconds), and pauses for other work.
- * - `awaitingSync`: a follower waits for its disk before it applies more.
- * - `inEntry`: the state machine is working through an entry. A long entry takes several steps.
- * - `blocked`: in the middle of an entry, the state machine waits for something else.
- * - `installing`: a snapshot is being loaded.
- * - `ended`: the member is shutting down, and applies nothing more.
+ * | stage          | why outputs wait                                     | what continues the loop                  |
+ * |----------------|------------------------------------------------------|------------------------------------------|
+ * | `yielding`     | the state machine has used up its time slice         | the timer                                |
+ * | `awaitingSync` | a follower waits for its disk before it applies more | `resumeIfSynced`, or the timer           |
+ * | `inEntry`      | the state machine is applying an entry               | the timer, if the entry needs more steps |
+ * | `blocked`      | within an entry, the state machine has to wait       | the function that `block` has returned   |
+ * | `installing`   | a snapshot is being loaded                           | `installed`                              |
+ * | `ended`        | the member is shutting down                          | nothing                                  |
+ *
+ * The timer is named `apply`, and calls `proceed`. Suppose that entries 7 and 8 are decided, and 7 needs two steps.
+ * `accept` takes the first step of 7, and puts 8 in the backlog. A millisecond later, `proceed` takes the second step.
+ * The stage is then `idle` again, so `proceed` goes on to apply 8.
  *
  * A _tick_ is one turn of the event loop. The _host_ is the program that runs the member, and `core.hooks` calls it.
  *
@@ -75,6 +81,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   private readonly backlog: Output[] = []
   /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
+
   // The next three fields describe the command that is being applied. They are reported when its last step ends.
 
   /** The total apply time when the command began, for measuring how long it takes. */
@@ -148,6 +155,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     this.proceed()
   }
 
+  /** Carries out the outputs for as long as the stage is `idle`, and adds the rest to the backlog. */
   private carryOutAll(outputs: readonly Output[]): void {
     const { state } = this.core
     for (const output of outputs) {

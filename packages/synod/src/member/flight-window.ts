@@ -102,6 +102,15 @@ export class FlightWindow {
   /**
    * Adjusts the window after one of this member's commands was applied, and was reported to `applied`. `applyTime` is
    * the state machine's total so far. `isShedding` is true while the member rejects writes because of overload.
+   *
+   * The window is scaled by the ratio of the allowed latency to the measured one. In this example, one member writes
+   * alone, with a usual latency of 20 ms, and three commands land in turn:
+   *
+   * | in flight | latency  | congested | allowed | window afterward  |
+   * |-----------|----------|-----------|---------|-------------------|
+   * | 1 MB      | 260 ms   | no        | 520 ms  | grows to 2 MB     |
+   * | 2 MB      | 1,080 ms | from now  | 270 ms  | shrinks to 0.5 MB |
+   * | 0.5 MB    | 135 ms   | still     | 270 ms  | grows to 1 MB     |
    */
   landed(
     flight: Flight,
@@ -137,8 +146,7 @@ export class FlightWindow {
     const isWindowInUse = flight.bytes >= this.learnedBytes / 2
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
-    // Find the load that would have taken exactly the allowed time. If 1 MB took 500 ms and 250 ms are allowed, that is
-    // 0.5 MB.
+    // Find the load that would have taken exactly the allowed time.
     const loadBytes = (1 - clusterWeight) * flight.bytes + clusterWeight * clusterBytes
     const fittingBytes = (loadBytes * allowedLatency) / Math.max(latency, 1)
 

@@ -240,9 +240,17 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   // The life cycle
   //
-  // A member is `opening` while it reads its data directory, `joining` until its engine starts, and then `running`. A
-  // graceful stop makes it `stopping`, or `cancelled` if the engine has not started. It is `removed` once it has left
-  // the cluster, and `reverted` if its directory turns out to be an older copy. `halted` is final.
+  // A start has four steps. Each waits for something, and continues with the next from a callback:
+  //
+  // | step           | state     | what it does               | what the next step waits for               |
+  // |----------------|-----------|----------------------------|--------------------------------------------|
+  // | `open`         | `opening` | reads the data directory   | the journal and the snapshot are loaded    |
+  // | `beginRun`     | `opening` | writes a first record      | that record is synced                      |
+  // | `beginJoining` | `joining` | lets the host open links   | the peers accept the disk, if it is new    |
+  // | `join`         | `running` | starts the engine          |                                            |
+  //
+  // A graceful `stop` makes the member `stopping`, or `cancelled` if the engine has not started. It is `removed` once
+  // it has left the cluster, and `reverted` if its directory turns out to be an older copy. `halted` is final.
 
   /**
    * Starts the member from its data directory. `done` is called when the host may open the network links, which can be
@@ -396,7 +404,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     }
 
     this.gracefulStop.wait(done)
-    // `consents` exists only in a Byzantine cluster, where it tracks the membership changes that this member supports.
+    // End the requests that cannot complete: membership changes that wait for other members' consent (only in a
+    // Byzantine cluster), all requests if the engine is not running, and changes that have not been sent yet.
     this.membership.consents?.stop()
     if (!state.runsEngine) this.failRequests()
     this.membership.changes.close()
@@ -649,6 +658,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   // The order of effects
+  //
+  // Every event, such as a message, a timer or a sync, is handled in the same three steps:
+  //
+  // 1. The event goes to the engine or to another part. The engine only queues its records and its outputs.
+  // 2. `drainEngine` carries out those outputs. It applies the decided entries, for example.
+  // 3. After the last event of the tick, `flush` proposes the new writes, and syncs all queued records together.
 
   /** Carries out what the engine has requested. It must follow every call into the engine. */
   afterEngineCall(): void {

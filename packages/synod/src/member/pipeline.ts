@@ -113,8 +113,8 @@ export class Pipeline {
     if (bytes <= smallCommandBytes || queued >= longQueueCommands) return false
     if (faultModel.isByzantine || status.leader === undefined) return false
 
-    // About `linkTime / spacing` commands are on the links at once. If all had this size, would they exceed the window?
-    // That is `bytes * linkTime / spacing > windowBytes`, written here without the division.
+    // With a link time of 100 ms and a spacing of 10 ms, ten commands are on the links at once. A command is then too
+    // large if it exceeds a tenth of the window. The comparison is written without that division.
     return bytes * this.linkTime(status.leader) > this.windowBytes * this.spacing
   }
 
@@ -210,19 +210,22 @@ export class Pipeline {
     // The spacing keeps the engine within `undecidedMax`, its limit on undecided commands. Not every engine has one.
     if (engine.undecidedMax === undefined || latency <= 0) return
 
-    // Step 1: how many commands could the leader have decided while this one was in flight? If the leader has room for
-    // 32 at once, and each stays there for half of the latency, that capacity is about 64.
+    // The example below has three voters, an `undecidedMax` of 32, and a latency of 200 ms.
+    //
+    // Step 1: how many commands could the leader have decided while this one was in flight? If each stays at the leader
+    // for 100 ms, that capacity is 0.95 * 32 * 2, or about 60.
     const timeAtLeader = Math.max(spacingMin, latency - links.roundTrip(receiver))
     const capacity = (utilization * engine.undecidedMax * latency) / timeAtLeader
 
-    // Step 2: how many of those may be this member's? It gets what the others have left, but at least an equal part.
+    // Step 2: how many of those may be this member's? If the others have used 16, they count as 20, which leaves 40.
+    // However many they use, this member gets at least an equal part, which is 60 / 1.25 / 3 = 16.
     const decidedMeanwhile = status.decided - departure.commitIndex
     const usedByOthers = Math.max(0, decidedMeanwhile - departure.commands)
     const equalPart = capacity / burstFactor / status.membership.voters.length
     const ownShare = Math.max(capacity - burstFactor * usedByOthers, equalPart)
 
-    // Step 3: spread that many commands evenly over the latency. The spacing changes only gradually, because members
-    // that react to each other at once would oscillate.
+    // Step 3: spread them evenly over the latency. For 40 commands in 200 ms, the target spacing is 5 ms. The spacing
+    // changes only gradually, because members that react to each other at once would oscillate.
     const targetSpacing = Math.max(spacingMin, Math.min(latency / ownShare, linkTime))
     this.spacing += (targetSpacing - this.spacing) / smoothing
   }

@@ -175,8 +175,11 @@ export class ProposalQueue<Context> {
   /**
    * Takes operations up to `bytesMax`, and drops those on the way that should not be proposed.
    *
-   * A whole batch already has the size that suits the links, so the command ends after one. But a run may be only part
-   * of a batch, for example because an operation in the middle was dropped. Further runs then fill up the command.
+   * A whole batch already has the size that suits the links, so the command ends after one. If a run is only part of a
+   * batch, further runs fill up the command. With the batches [A B C] [D E] [F G], and enough room in `bytesMax`:
+   *
+   * - Normally the result is the one run [A B C].
+   * - If B was cancelled, the result is the runs [A] [C] [D E]. The last of them is a whole batch, so F and G stay.
    */
   private takeRuns(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
     const isShedding = this.shedding.isActive(now)
@@ -279,7 +282,12 @@ export class ProposalQueue<Context> {
     this.dropFromFront(this.clients, () => 'stopping')
   }
 
-  /** Tells the clients of the dropped operations that these were rejected. */
+  /**
+   * Tells the clients of the dropped operations that these were rejected, and counts them in the metrics.
+   *
+   * An operation's `reason` is why it left the queue, and its `cause` is what its client is told. The two differ only
+   * for a timeout while the cluster was deciding nothing: the client is then told of a missing leader, not of overload.
+   */
   rejectDropped(now: Milliseconds): void {
     if (this.dropped.length === 0) return
 

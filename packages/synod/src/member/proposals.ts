@@ -97,11 +97,13 @@ interface InFlight<Context> {
  * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
  * of this member is decided first.
  *
- * Flow control decides when the next command may leave. It has two independent parts:
+ * Flow control decides when the next command may leave. By default, with nearby members and fast disks, a member has at
+ * most two commands in flight (`limits.undecided`). Writes that arrive meanwhile collect in the queue, and leave as one
+ * command after the next decision. Two independent parts adjust that:
  *
- * - `FlightWindow` holds commands back, so that an overloaded cluster does not build up long queues.
- * - `Pipeline` lets commands go early. A member normally has only a few in flight (`limits.undecided`), and then waits
- *   for a decision. With distant members or slow disks, that wait would be too long.
+ * - `Pipeline` lets further commands go early. With distant members or slow disks, waiting for a decision would take
+ *   too long.
+ * - `FlightWindow` limits the bytes in flight, so that an overloaded cluster does not build up long queues.
  */
 export class Proposals<Context> implements RequestTracker {
   private readonly core: Core<Context>
@@ -262,7 +264,11 @@ export class Proposals<Context> implements RequestTracker {
     return inFlight
   }
 
-  /** Whether another command may be proposed now, given those that are still undecided. */
+  /**
+   * Whether another command may be proposed now, given those that are still undecided. The caller has already checked
+   * the bytes in flight. This checks the number of commands, and whether the next one should wait to grow. If the
+   * command may leave at a known later time, a timer is set for then.
+   */
   private mayProposeAnother(inFlight: InFlight<Context>, commandBytes: number, now: Milliseconds): boolean {
     const { commands, bytes, oldest, newest } = inFlight
     const { engine, faultModel, status, links } = this.core
@@ -276,8 +282,8 @@ export class Proposals<Context> implements RequestTracker {
     // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
 
-    // Each command costs every member a sync and two messages, so small ones are wasteful. If the queued operations do
-    // not fill a command, they wait until there are as many of them as in the previous command.
+    // Each command costs every member a sync and two messages, so small ones are wasteful. If the previous command had
+    // 50 operations and only 10 are queued, they wait until there are 50, unless they already fill a command.
     const isBatchFull = this.queue.exceeds(commandBytes)
     const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
     const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided

@@ -79,6 +79,10 @@ const spreadOverRoundTrips = 1.1
  *    When the response arrives, `readable` moves those reads to `confirmed`.
  * 3. `applied` serves the read, as soon as the state machine has applied the log up to the read index.
  *
+ * For example, reads 1 and 2 arrive, and a round begins. Read 3 arrives before the response, which names index 40.
+ * Reads 1 and 2 are served once entry 40 is applied. Read 3 needs a new round, because entry 41 may have been committed
+ * after the leader responded, but before read 3 arrived.
+ *
  * A follower sends its rounds to the leader. The leader passes them, and its own rounds, to its consensus engine. In a
  * Byzantine cluster, no leader is trusted, so every member asks its own engine.
  */
@@ -269,7 +273,10 @@ export class Reads<Context> implements RequestTracker {
     }
   }
 
-  /** The engine, or the leader that was asked, has confirmed `index` for this round. */
+  /**
+   * The engine, or the leader that was asked, has confirmed `index` for this round. If the round is a follower's, the
+   * index is passed on to that follower.
+   */
   readable(id: ReadId, index: Index): void {
     const followerRound = this.followerRounds.get(id)
     if (followerRound === undefined) {
@@ -280,6 +287,7 @@ export class Reads<Context> implements RequestTracker {
     }
   }
 
+  /** Moves the reads that the round covers from `waiting` to `confirmed`. */
   private confirmOwnRound(id: ReadId, index: Index): void {
     const round = this.rounds.get(id) ?? this.overdueRounds.get(id)
     if (round === undefined) return
@@ -388,9 +396,9 @@ export class Reads<Context> implements RequestTracker {
     this.lastSlowId = Math.max(this.lastSlowId, id)
 
     if (faultModel.isByzantine) {
-      // The engine may be waiting for a read index that a faulty peer has invented. A write of this member's own gets
-      // around that: it is ordered after everything that was decided before, so its index can serve as the read index.
-      // That is worth a write only if a client is waiting, and not for a health probe.
+      // A faulty peer may have named an index that the log never reaches, so that the engine waits in vain. To get
+      // another read index, propose an empty command. It is ordered after everything that was decided before, so its
+      // index will do. That is worth a write only if a client is waiting, and not for a health probe.
       if (this.unansweredCount > 0) this.proposals.proposeNothing()
     } else if (round.leader !== options.self) {
       // The request or its response may be lost. With this round out of the way, the next `flush` begins a new one.

@@ -34,10 +34,14 @@ const reportWaitTimeouts = 10
  * While there is no leader, members tell each other what they have left of the log. Several times per election timeout,
  * `check` draws a `Finding` from these reports, and sets the consensus engine's `RecoveryStage` accordingly:
  *
- * - `waiting` holds back all elections.
- * - `allowed` lets the engine start an ordinary election, and vote in a peer's recovery election.
- * - `due` starts a _recovery election_, which needs every voter, and picks the best log that is left.
- * - With undefined, the engine holds only ordinary elections, and takes no part in a recovery.
+ * | finding                                | stage     | what the engine does                                         |
+ * |----------------------------------------|-----------|--------------------------------------------------------------|
+ * | `incomplete` or `reverted`, at first   | `waiting` | holds back all elections                                     |
+ * | `intact`, or `incomplete` after a wait | `allowed` | holds ordinary elections, and votes in a peer's recovery     |
+ * | `reverted`, once confirmed             | `due`     | starts a recovery election                                   |
+ * | `forked`                               | undefined | holds ordinary elections, and takes no part in any recovery  |
+ *
+ * A _recovery election_ needs every voter, and picks the best log that is left.
  *
  * Terms are divided into large ranges, called _generations_, and a recovery election uses the first term of the next
  * one. So the term of an entry shows whether it was written before or after the recovery. "A reverted majority" in
@@ -186,7 +190,8 @@ export class Recovery {
 
   /**
    * Every committed entry was once on a quorum. If most voters lack one now, they must have lost records, even if they
-   * lost too few to have noticed it themselves.
+   * lost too few to have noticed it themselves. For example, a has committed entry 100, but the logs of b and c end at
+   * 98. An ordinary election between b and c would then discard a committed entry.
    */
   private doMostLackCommittedEntry(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const { voters, outgoing } = this.core.status.membership

@@ -3,10 +3,13 @@
  * loads the snapshot. The function `open` lists the steps.
  *
  * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. A step
- * that finds the directory unusable returns a `Halt`, the reason why the member must stop. The test `'code' in result`
- * recognizes a `Halt`.
+ * handles a problem in one of three ways:
  *
- * Lost data need not stop the member. The engine then reports that it is `repairing`, and gets the data from its peers.
+ * - If the member cannot use the directory, for example because it is another member's, the step returns a `Halt`: the
+ *   reason why the member must stop. The test `'code' in result` recognizes a `Halt`.
+ * - If the disk fails or a metadata file is damaged, the step throws. `runOpening` turns that error into a `Halt`.
+ * - If some journal records or the snapshot are lost, the step calls `engine.lost`, and startup goes on. The engine is
+ *   then `repairing`: it will get the data from its peers.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
 import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
@@ -231,7 +234,7 @@ function* refuseIfHoldsData({ snapshots, journal }: StartupParts, names: readonl
 
 /** Whether a journal, or the error from reading it, shows more than an interrupted format. */
 function showsUse(found: Scan<unknown> | Error): boolean {
-  // Formatting writes only a checkpoint, the record with which every segment begins.
+  // The journal was readable. Formatting writes only a checkpoint, the record with which every segment begins.
   if ('items' in found) return found.items.some((item) => item.type !== 'checkpoint')
 
   // A format may have been interrupted before the checkpoint was complete. The journal reports that as
@@ -308,9 +311,9 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
     restoreItem(engine, item)
   }
 
-  // A hole is a stretch of missing records. It stays in the journal until its segment is deleted, even after a repair
-  // has replaced those records. So a hole is an error only while the engine is repairing. The message names no cause,
-  // because damage and an older copy of the directory leave the same kind of hole.
+  // Holes, which are stretches of missing records, are logged in a second pass. A hole stays in the journal even after
+  // a repair, so only after the last record does the engine know whether anything is still missing. The message names
+  // no cause, because damage and an older copy of the directory leave the same kind of hole.
   for (const item of found.items) {
     if (item.type !== 'hole') continue
     const range = { from: item.from, to: item.to }

@@ -3,6 +3,11 @@
  *
  * The state can be rebuilt from several _sources_: from the journal together with the snapshot that it names, or from
  * any snapshot alone. The source that reaches the highest log index is tried first, and the others serve as fallbacks.
+ * For example, with snapshots at index 100 and 200, and a journal with the entries 201 to 250, the order is:
+ *
+ * 1. The snapshot at 200 with the journal's entries, which reaches 250.
+ * 2. The snapshot at 200 alone.
+ * 3. The snapshot at 100 alone.
  *
  * The generators in this file are `Task`s, which work like async functions: `yield*` waits for the disk.
  */
@@ -100,6 +105,7 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const sources = snapshotOnlySources(files, storedIndex)
   if (journalSource !== undefined) sources.unshift(journalSource)
 
+  // Return the first source whose snapshot can be loaded into the state machine.
   for (const source of sources.toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))) {
     const { snapshot, log } = source
     const salvaged = { ...log, snapshotIndex: snapshot.index, damage }

@@ -103,13 +103,22 @@ export function historyBefore(
   return { ...freshHistory, settledEpoch, runs: runs.slice(-runsMax) }
 }
 
-/** Whether a watermark that a peer has seen from this member shows writes that this directory does not have. */
+/**
+ * Whether a watermark that a peer has seen from this member shows writes that this directory does not have.
+ *
+ * Suppose that the epochs up to 4 are settled, and `runs` lists one run, in epoch 5, which reached position 900:
+ *
+ * | the peer has seen             | result | why                                              |
+ * |-------------------------------|--------|--------------------------------------------------|
+ * | that run, at position 800     | false  | the directory has those writes                   |
+ * | that run, at position 950     | true   | the directory was copied during that run         |
+ * | another run, in epoch 5 or 6  | true   | the directory was copied before that run began   |
+ * | any run in epoch 4 or earlier | false  | the runs of settled epochs are no longer checked |
+ */
 export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
   // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.
   if (seen.diskId !== diskId) return false
 
-  // A run that this directory does not list must have happened after the copy was made. The exception is a run from a
-  // settled epoch, which need not be listed.
   const knownRun = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
   if (knownRun === undefined) return seen.epoch > settledEpoch
 

@@ -51,10 +51,15 @@ const nothingReported = 0
  * Detects a data directory that was _reverted_ to an older copy, as when a virtual machine is restored from a snapshot.
  * Such a directory is consistent in itself, but the member has forgotten votes and acknowledgements.
  *
- * Each member regularly tells its peers how far it has synced its journal. That position is its _watermark_. A peer
- * repeats the latest watermark in its next handshake, so the member can check it before it accepts any message from
- * that peer. If the peer has seen more than the directory has, the member records that fact and halts. Its next start
- * treats the end of the journal as lost, and gets the missing entries from the peers.
+ * Each member regularly tells its peers how far it has synced its journal. That position is its _watermark_. Here is
+ * how it exposes a revert of member a:
+ *
+ * 1. A copy of a's directory is made, with the journal at position 500.
+ * 2. Member a writes on, and sends position 900 to member b (`report`). Member b remembers it (`received`).
+ * 3. Member a is restarted on the copy.
+ * 4. In its handshake, b repeats position 900 (`lastSeen`). Member a has only 500, so it refuses the connection
+ *    (`greeted`), records the revert in its file, and halts (`recordRevertAndHalt`).
+ * 5. At its next start, a treats the end of its journal as lost, and gets the missing entries from its peers.
  *
  * The member also saves its own and its peers' watermarks in a file. At the next start, its own saved watermark shows
  * whether the journal has lost its newest segments. No client write waits for any of this.
@@ -98,8 +103,8 @@ export class Watermarks {
     this.core = core
     this.parts = parts
     this.lastIndexAtStart = core.status.lastIndex
-    // The member's own `Directory` would make a write wait for free space. With this one, the write fails at once, and
-    // `write` retries it.
+    // The member's shared `Directory` makes writes wait while the disk is full. This separate one fails them at once,
+    // so that the callers of `save` are not held up. `retrySaveLater` then schedules another attempt.
     this.directory = new Directory(ports.disk, ports.checksum)
     this.history = history
     this.thisRun = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
@@ -143,7 +148,7 @@ export class Watermarks {
     this.save(done)
   }
 
-  /** Called after each sync of the journal. */
+  /** Called after each sync of the journal. Has the new position saved and reported, both at a limited rate. */
   journalSynced(): void {
     const { journal } = this.parts
     // A new segment is saved at once, so that the loss of that file would be noticed.
@@ -218,7 +223,7 @@ export class Watermarks {
 
     this.isReverted = true
     this.parts.reverted()
-    // Make the next start skip the epochs that the forgotten runs have used.
+    // If this run has epoch 5, and a forgotten one had epoch 8, the next start must use 9. Settling 8 ensures that.
     this.settledEpoch = Math.min(epoch, this.thisRun.epoch + skippedEpochsMax)
 
     const message =

@@ -124,13 +124,23 @@ export class Health {
     return { tolerance: this.tolerance(conditionOf), members }
   }
 
-  /** Returns how many more voters can fail before writes stop. If negative, that many are missing from a quorum. */
+  /**
+   * Returns how many more voters can fail before writes stop. If negative, that many are missing from a quorum.
+   *
+   * Some unhealthy voters, such as lagging ones, still vote. They keep the cluster working, but are not relied on to
+   * survive another failure. With five voters, of which three are a quorum:
+   *
+   * | healthy | lagging | unreachable | tolerance |
+   * |---------|---------|-------------|-----------|
+   * | 5       | 0       | 0           | 2         |
+   * | 4       | 1       | 0           | 1         |
+   * | 2       | 3       | 0           | 0         |
+   * | 2       | 0       | 3           | -1        |
+   */
   private tolerance(conditionOf: (id: NodeId) => Condition): number {
     const { status } = this.core
     const spareHealthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
     const spareVoting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
-    // Some unhealthy voters, such as lagging ones, still vote. They keep the cluster working, so they can bring the
-    // tolerance up to 0. But they are not relied on to survive another failure, so they cannot raise it above that.
     const tolerance = Math.max(spareHealthy, Math.min(0, spareVoting))
 
     // Voters that are cut off from the leader look healthy to each other, although none of them receives its entries.
@@ -144,9 +154,11 @@ export class Health {
   }
 
   /**
-   * Two healthy voters that cannot reach each other are not worth two. This picks a group of healthy voters that all
-   * reach each other, and returns the rest. In a Byzantine cluster it returns nobody, because a faulty member could
-   * claim that an honest one is out of reach.
+   * Picks a group of healthy voters that all reach each other, and returns the healthy voters outside it. Those must
+   * not count toward the tolerance. Suppose that a leads, and reaches b and c, which cannot reach each other. The
+   * cluster would not survive the failure of a, so one of b and c is returned.
+   *
+   * In a Byzantine cluster, nobody is returned, because a faulty member could claim that an honest one is out of reach.
    */
   private partitionedVoters(): readonly NodeId[] {
     const { membership, leader } = this.core.status
@@ -194,8 +206,8 @@ export class Health {
     const { timers, options, engine, status } = this.core
     this.revision++
     this.own.check()
-    // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came. A member
-    // that exchanges no reports skips this while its disk is full, which is its problem whatever the probe would find.
+    // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came. Without
+    // health reports, the probe is skipped while the disk is full: the condition is `disk-full` whatever the result.
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
@@ -299,9 +311,8 @@ export class Health {
 
   handleReport(from: NodeId, report: HealthReport): void {
     const { survey = routineQuery } = report
-    // Ignore a survey ID that this member has not issued (`isForeign`). This member's directory may have been replaced
-    // by an older copy, which has forgotten the IDs that were used since. A late response with such an ID could be
-    // higher than the current ones, and would then seem to answer them all.
+    // Ignore a survey ID that this member has not issued (`isForeign`). Suppose that it sends survey 900, is restarted
+    // on an older copy of its directory, and then sends survey 500. A late response to 900 must not count for 500.
     if (survey !== routineQuery && !this.core.sequences.isForeign(survey)) this.lastAnsweredSurvey.set(from, survey)
 
     this.peers.reported(from, report, this.committedAtCheck)
@@ -341,8 +352,7 @@ export class Health {
       return
     }
 
-    // Repeat the sync time, in case the message with its last change was lost. That is needless if it has always been
-    // 0.
+    // If the disk has ever been slow, repeat its sync time, in case the message with the last change was lost.
     if (this.core.syncTimes.hasBeenSlow) this.sendSyncTime(to)
     this.core.transmit(to, { type: 'healthReport', report })
   }

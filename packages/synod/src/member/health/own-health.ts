@@ -152,9 +152,12 @@ export class OwnHealth {
    * Detects a member that does apply entries, but too slowly. Its _lag_ is the committed index minus the applied index.
    *
    * If the lag has grown over the last `checksBehindMax` checks, the member gets a goal, `catchUpIndex`: the index that
-   * was committed at the first of those checks. A member that has already applied that index is fine. Any other is far
-   * behind, and counts as lagging. Its goal then moves on with every check, even while its lag shrinks, until the
-   * member reaches the goal.
+   * was committed at the first of those checks. It counts as lagging while it is below that goal. Suppose that it had
+   * applied 900 of 1,000 committed entries back then, and that 2,000 are committed now:
+   *
+   * - If it has applied 1,500, its lag has grown, but it is past the goal of 1,000, and so is not lagging.
+   * - If it has applied only 950, it is lagging. From now on, each check moves the goal forward, even while the lag
+   *   shrinks, until the member reaches the goal.
    */
   private checkLag(applied: Index, committed: Index): void {
     // One long entry or snapshot is no sign of lag, so take only one sample during it. A series of them does add up.

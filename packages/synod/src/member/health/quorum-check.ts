@@ -27,6 +27,10 @@ interface Survey {
  *
  * The voters' last health reports are not enough. A member may have died, or its disk may have begun to hang, just
  * before the change was requested. A voter therefore counts only once it has responded to a new survey.
+ *
+ * For example, if c is to be removed from the voters a, b and c, then both a and b are needed for the new quorum. The
+ * check passes as soon as both have responded in good health. If b responds that its disk is full, the change is
+ * refused without further waiting. If b's response does not arrive, it is refused when the survey times out.
  */
 export class QuorumCheck {
   private readonly core: Core
@@ -139,7 +143,8 @@ export class QuorumCheck {
 
   /**
    * Returns those of `voters` that cannot be counted on. Normally a voter must be healthy. But a change that removes no
-   * healthy voter makes nothing worse, so for an existing voter it is then enough that it can still vote.
+   * healthy voter makes nothing worse, so for an existing voter it is then enough that it can still vote. A lagging
+   * voter, for example, counts if an unreachable voter is being removed, but not if a healthy one is.
    */
   private failingVoters(voters: readonly NodeId[], awaited: readonly NodeId[]): NodeId[] {
     const { health } = this

@@ -44,6 +44,13 @@ interface Wait {
  * leader at least serves what it can. To make way, the leader either transfers leadership to a chosen voter, or simply
  * resigns. The rule is applied at each _check_, which runs twice per election timeout.
  *
+ * With an election timeout of one second, a leader whose disk hangs goes through these steps:
+ *
+ * 1. After 0.2 s, it asks the other voters to sync their own disks (`testOtherDisks`).
+ * 2. After 1 s, the wait is the handicap `slow-disk`. If a quorum of the others has synced quickly, the leader has a
+ *    `reasonToLeave`, and begins a transfer (`leave`).
+ * 3. If nobody has taken over a second later, it resigns (`resignIfStillLeading`).
+ *
  * Two pauses keep leadership from going around in circles:
  *
  * - A _back-off_ is short. A leader that has resigned because it could not commit stays out of the next elections.
@@ -235,7 +242,16 @@ export class Leadership {
     return this.reportedHandicaps.find((name) => this.wouldOthersDoBetter(handicaps[name]))
   }
 
-  /** Decides the rule for a handicap that is not a wait. */
+  /**
+   * Decides the rule for one of the `reportedHandicaps`. The fields of the handicap say what it takes to do better:
+   *
+   * | example     | quorum without this member | healthy successor | successor willing, and this member not resting |
+   * |-------------|----------------------------|-------------------|------------------------------------------------|
+   * | disk-full   | needed                     |                   |                                                |
+   * | stopping    |                            | needed            |                                                |
+   * | lagging     |                            | needed            | needed                                         |
+   * | no-snapshot | needed                     | needed            | needed                                         |
+   */
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
     // With some handicaps, such as a full disk, this member could not help its successor to commit. The other voters
     // must then be a quorum without it.

@@ -17,8 +17,10 @@ const chosenTenureChecks = 600
 const transferChecks = 6
 
 /**
- * Before a voter may take over, it must have been healthy for a number of election timeouts, its _probation_. That
- * takes this many timeouts longer if another voter with a higher priority could soon take over instead.
+ * Before a voter may take over, it must have been healthy for a number of election timeouts, its _probation_. If a
+ * voter with a still higher priority is on probation too, the lower one must wait this many timeouts longer. Suppose
+ * that b with priority 1 and c with priority 2 start at about the same time. Leadership then moves straight to c, and
+ * not first to b.
  */
 const waitForBetter = 10
 
@@ -43,7 +45,11 @@ const none: Move = { type: 'none' }
  * 2. The successor gets a survey: a health query for which it must sync its disk, to prove that the disk works.
  * 3. When the response arrives, `watchSurvey` begins the transfer.
  *
- * A successor that does not take over, or loses leadership again, has failed. Its next probation is longer.
+ * A successor that does not take over, or loses leadership again, has failed. Repeated failures lengthen its probation.
+ * Any member may be the next leader, so followers watch for such failures too, in `followLeader`.
+ *
+ * An operator can overrule the priorities by requesting a transfer. The old leader then sets `wasAskedToTransfer` in
+ * its health reports. Seeing that, the peers count no failure, and the new leader stays for `chosenTenureChecks`.
  */
 export class Placement {
   private readonly core: Core
@@ -98,7 +104,7 @@ export class Placement {
     if (this.ownPriority > 0 || this.health.candidates.havePriorities) this.health.reportToAll()
   }
 
-  /** Called when the leader may have changed. */
+  /** Called on every member when the leader may have changed. Records who has failed, and restarts the tenure. */
   followLeader(): void {
     const { leader, leading } = this.core.status
     if (leader === undefined || leader === this.leader) return
@@ -137,6 +143,7 @@ export class Placement {
       this.tenureMin = chosenTenureChecks
     }
 
+    // Wait for the current move. If it has run out of time, end it, and see whether a new one should begin.
     if (this.mayMoveStillSucceed(now)) return
     if (move.type === 'transferring') this.transferFailed(move.to)
     this.endMove()

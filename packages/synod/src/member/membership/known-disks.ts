@@ -49,14 +49,16 @@ const slowWrite: Milliseconds = 500
  * and if it came back under its old ID, committed entries could be lost (openraft's FAQ, etcd#21271).
  *
  * Every data directory gets a random disk ID when it is formatted, and a member presents that ID in each handshake.
- * Handshakes go both ways: `greeted` checks a peer's disk, and `handshakeAccepted` reports that a peer has checked
- * ours. This class applies three of the rules under "Disk identity" in docs/contribute/membership.md:
+ * This class handles both directions of the handshake, and keeps what it learns in the file `peers`:
  *
- * - A member saves each peer's disk ID in the file `peers`, and from then on refuses that peer with any other disk.
- * - If the membership records a disk ID for a peer, that ID overrides the saved one.
- * - An initial member with a new disk cannot tell whether it has had another disk before. So it takes part only once
- *   all other members have accepted the disk, which is then called confirmed. A member that was added later starts with
- *   an empty membership, so it has nobody to wait for.
+ * - A peer's disk is checked in `greeted`. The first disk ID that the peer presents is saved, and the peer is refused
+ *   if it ever presents another. If the membership records a disk ID for the peer, that ID overrides the saved one.
+ * - This member's own disk is checked by its peers, who each cause a call of `handshakeAccepted`. An initial member
+ *   with a new disk cannot tell whether it has had another disk before. So it takes part only once all other members
+ *   have accepted the disk, which is then called _confirmed_. A member that was added later starts with an empty
+ *   membership, so it has nobody to wait for.
+ *
+ * "Disk identity" in docs/contribute/membership.md has all the rules.
  */
 export class KnownDisks {
   private readonly directory: Directory
@@ -234,6 +236,11 @@ export class KnownDisks {
     this.update({ confirmed: true })
     this.onceWritten(() => this.dependencies.confirmed())
   }
+
+  // Writing the file
+  //
+  // `update` changes only the memory. One write runs at a time, and covers the changes that were made before it began.
+  // Changes that are made during a write are covered by the next one, which begins as soon as that write has ended.
 
   private writeInBackground(): void {
     this.onceWritten(() => {})

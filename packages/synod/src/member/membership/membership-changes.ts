@@ -126,6 +126,17 @@ const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-lead
  * A change must not be applied twice, so the origin retries only if it knows that an attempt has failed. It can know,
  * because each request names a term, and the leader appends the change in that term or never. Once an entry of a later
  * term is committed, the origin has therefore seen every entry that could be its change.
+ *
+ * On the origin, the first change in the queue moves through these states (see `State`):
+ *
+ * | state               | event                               | result                                        |
+ * |---------------------|-------------------------------------|-----------------------------------------------|
+ * | `waiting`           | a leader is known                   | `asked`                                       |
+ * | `asked`             | the leader responds `changing`      | `appended`                                    |
+ * | `asked`             | the leader responds `unchanged`     | `waiting` for a retry, or answered `Rejected` |
+ * | `appended`          | its entry is committed              | `committed`                                   |
+ * | `asked`, `appended` | an entry of a later term is applied | `waiting` if certainly lost, else `Unknown`   |
+ * | `committed`         | the old voters are no longer needed | answered with success                         |
  */
 export class MembershipChanges {
   private readonly core: Core
@@ -328,7 +339,8 @@ export class MembershipChanges {
 
     const { term, possibleIndexes } = pending.state
     this.handleOutcome(pending, { index }, term)
-    // The entry may have been committed here before the response arrived.
+    // The commit may have overtaken the response. If entries 6 and 7 were noted as possible, and the leader now names
+    // index 7, the change is already committed.
     if (possibleIndexes.includes(index)) this.markCommitted(pending, index)
   }
 

@@ -48,8 +48,10 @@ export class PeerSet {
   private committed: Membership | undefined
   /**
    * The membership with which the next committed one is compared, to find the members that were removed. It is the same
-   * as `committed`, except that it is not updated while a damaged journal is being repaired. A repair passes through
-   * guessed and old memberships, and a member that is missing from those has not been removed.
+   * as `committed`, except that it is not updated while a damaged journal is being repaired.
+   *
+   * A repair passes through guessed and old memberships. Suppose that the members are a, d and e, and the repair
+   * replays a time when they were a, b and c. A comparison with that membership would show d and e as removed.
    */
   private removalBaseline: Membership | undefined
   /** The contacts of the peers through which a joining member finds its cluster. */
@@ -90,7 +92,10 @@ export class PeerSet {
     this.refresh()
   }
 
-  /** Called after anything that may have changed the newest or the committed membership. */
+  /**
+   * Called after anything that may have changed the newest or the committed membership. Updates the links, halts this
+   * member if the membership records another disk for it, and reports the members that were removed.
+   */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
     // There is nothing to do if neither membership has changed, with one exception: a repair at startup has just ended,
@@ -108,6 +113,7 @@ export class PeerSet {
 
     this.updateLinks(membership, formerContacts)
 
+    // If the cluster knows this member with another disk, the member has lost its data, and must not take part.
     const { self } = this.core.options
     const registeredDisk = diskIn(membership.contacts, self)
     if (registeredDisk !== undefined && registeredDisk !== this.core.state.diskId) {

@@ -69,6 +69,13 @@ export class SelfDescription {
     this.core.timers.ensure('publish', retryInterval)
   }
 
+  /**
+   * What happens depends on how far the current values have got:
+   *
+   * - If they are not in the latest membership, they are published.
+   * - If they are in the committed membership too, nothing is left to do.
+   * - In between, a new leader may still discard them. A voter waits, and a learner publishes again after a while.
+   */
   private publishIfNeeded(trigger: 'possible-change' | 'retry-timer'): void {
     const { state, status } = this.core
     const { diskId } = state
@@ -90,8 +97,7 @@ export class SelfDescription {
       if (isPublishedIn(membership)) {
         if (isPublishedIn(committedMembership)) return
 
-        // The update is in our log but not committed, so a new leader may still discard it. A voter would learn of that
-        // from the new leader, and would then publish again.
+        // If the update is discarded, a voter learns of that from the new leader, and then publishes again.
         if (!membership.learners.includes(self)) return
 
         // A learner (a member without a vote) might never learn of it: a leader ignores a learner until the membership

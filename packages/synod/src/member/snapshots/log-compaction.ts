@@ -76,6 +76,7 @@ export class LogCompaction {
       this.cleanUpAfterAdoption()
       return
     }
+    // A snapshot that is in progress writes faster when the journal grows faster.
     if (this.taker.busy) {
       this.taker.journalGrew(this.journal.position - this.journalPositionAtSnapshot)
       return
@@ -187,19 +188,28 @@ export class LogCompaction {
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
   }
 
-  /** Returns the index after which the log is kept for lagging peers. A lower index keeps more. */
+  /**
+   * Returns the index after which the log is kept for lagging peers. A lower index keeps more.
+   *
+   * The result follows the slowest peer, between two bounds. Suppose that the snapshot is at 50,000, the options allow
+   * no entries before 40,000 (`oldestAllowed`), and those after 49,000 are always kept (`recent`):
+   *
+   * | slowest peer | result |                                    |
+   * |--------------|--------|------------------------------------|
+   * | 49,900       | 49,000 |                                    |
+   * | 45,000       | 45,000 |                                    |
+   * | 30,000       | 40,000 | that peer has to fetch a snapshot  |
+   */
   private keptAfter(snapshot: SnapshotId): Index {
     const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
-    // Entries take memory, so the options set a hard limit. Nothing before this index is kept.
     // Compacting up to `indexWithin(bytes)` leaves at most that many bytes of the journal, if that is possible.
     const oldestAllowed = Math.max(
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
 
-    // Within that limit, keep the most recent entries, and also any older ones that some peer lacks. Compacting up to
-    // `indexBefore(bytes)` leaves at least that many bytes.
+    // Compacting up to `indexBefore(bytes)` leaves at least that many bytes.
     const recent = this.journal.segments.indexBefore(alwaysKeptFraction * keepBytes, this.journal.position)
     return Math.max(oldestAllowed, Math.min(recent, this.reachedByAll()))
   }

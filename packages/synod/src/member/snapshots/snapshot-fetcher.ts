@@ -53,9 +53,15 @@ const defaultFetchBytesMax = 64 * 2 ** 30
 /**
  * Fetches a snapshot file from a peer. This member controls the rate, and resumes if a message is lost.
  *
- * An offer from a peer starts the fetch. Each request asks for a few chunks, and several requests are in flight on a
- * long link. The chunks are written in order to a temporary file, which is verified and then renamed. In a Byzantine
- * cluster, transfers are limited in size and time, because the sender may be faulty.
+ * 1. An offer from a peer calls `fetch`, which removes the temporary file of any earlier fetch and sends a request.
+ * 2. The peer responds to each request with a few chunks. `handleChunk` writes them to the temporary file, in order.
+ * 3. Whenever a request is complete, `requestMore` sends further ones. On a long link, several are in flight at once.
+ * 4. After the last chunk, `verify` reads the file back, gives it its final name, and calls `fetched`.
+ *
+ * If a chunk is lost, the later ones are ignored, until `repeat` requests the file again from the gap onward.
+ *
+ * In a Byzantine cluster, the sender may be faulty. A transfer is therefore limited in size, and each sender gets only
+ * a limited time, its _turn_, before another peer's offer can replace it.
  */
 export class SnapshotFetcher {
   private readonly core: Core
@@ -129,8 +135,8 @@ export class SnapshotFetcher {
       // `stallFactor` grows each time that a sender stalls, so that later senders get more time.
       this.endTurnIfSlow(fetching, turns, timeWithoutProgress >= stallTime * turns.stallFactor, now)
     } else if (timeWithoutProgress >= stallTime) {
-      // Outside a Byzantine cluster, `other` is normally a new leader. It may have the same file,
-      // so the fetch keeps what has arrived, and asks `other` for the rest. If `other` lacks the file, it responds with
+      // Outside a Byzantine cluster, `other` is normally a new leader. It may have the same file, so the fetch keeps
+      // what has arrived, and `repeat` will ask `other` for the rest. If `other` lacks the file, it responds with
       // `gone`, and its next offer starts a new fetch.
       fetching.from = other
     }

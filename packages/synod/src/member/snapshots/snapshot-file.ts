@@ -132,10 +132,13 @@ class Parser {
       return
     }
 
-    // The previous block ended in the middle of the head or of a piece, which must now be joined with its rest. If the
-    // piece's length is known, only its missing bytes are copied, and the remainder of this block is parsed in place.
-    // Otherwise, the whole block is copied.
-    // A piece's length is the first field in `unparsed`.
+    // The previous block ended in the middle of the head or of a piece, which must now be joined with its rest:
+    //
+    //     | unparsed | missing | remainder of `bytes` |
+    //     |  copied to joined  | parsed in place      |
+    //
+    // The piece's length, which is the first field in `unparsed`, says how much is missing. If that length has not
+    // arrived yet, the whole block is copied.
     const isLengthKnown = this.snapshot !== undefined && unparsed.length >= pieceHeadLength
     const missing = isLengthKnown
       ? pieceHeadLength + viewOf(unparsed).getUint32(0, true) - unparsed.length

@@ -120,7 +120,13 @@ export class SnapshotTaker {
     return Math.min(bytes, Math.max(smallestIntervalShare * bytes, this.store.saved.intervalBytes(now)))
   }
 
-  /** Begins a snapshot of the state machine as it is now. */
+  /**
+   * Begins a snapshot of the state machine as it is now. There are three kinds:
+   *
+   * - If the machine keeps its own files, they are only synced.
+   * - If there is an earlier saved state that can serve as a base, an incremental file is written.
+   * - Otherwise, and always if `wantsWhole` is set, a whole file is written.
+   */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
     const { increments } = this.store.saved
@@ -132,7 +138,6 @@ export class SnapshotTaker {
       if (!this.wantsWhole) return this.syncOwnFiles(snapshot)
     }
 
-    // `base` is the earlier state that an incremental snapshot follows.
     const base = this.wantsWhole ? undefined : this.store.saved.base(ports.clock.now())
     const version = increments?.version ?? 0
     const changes = base === undefined ? undefined : increments?.since(base.version)
@@ -191,6 +196,9 @@ export class SnapshotTaker {
    *
    * Under heavy load, the journal may grow faster than that, and each snapshot would have more to cover than the one
    * before. So a step also goes on until the file has kept up with the journal's growth, or the next sync is due.
+   *
+   * By default, the file is synced every 4 MiB. If the journal has grown by 3 MiB, the first step therefore writes at
+   * least 3 MiB. If the journal has grown by 10 MiB, it writes about 4 MiB, and the next step follows the sync.
    */
   step(): void {
     const { taking } = this
