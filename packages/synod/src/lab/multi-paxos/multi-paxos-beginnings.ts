@@ -119,42 +119,51 @@ const announcements: Words = [' receives ', '"proposals":[],"round":1,']
  * least one round of heartbeats.
  */
 export const beginnings: readonly Beginning[] = [
+  // --begin 1
   { what: 'a leads ballot 1, all have decided its first slot, and no message is in flight', events: aLeads },
+  // --begin 2
   {
     what: 'deposed leader: a leads ballot 1, and b may replace it',
     events: aLeads,
     excluded: [fires('c'), timeouts('heartbeat'), timeouts('learn'), announcements],
   },
+  // --begin 3
   {
     what: 'new leader: a has decided a command with b, which does not know that, and has failed',
     events: decidedWithB,
     excluded: [...silent('a'), timeouts('heartbeat')],
   },
+  // --begin 4
   {
     what: 'restarted leader: a prepares ballot 2 with a heartbeat of ballot 1 still in flight, and c may replace it',
     events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
     excluded: [fires('a'), fires('b'), timeouts('heartbeat'), timeouts('learn'), announcements, ...links('a', 'b')],
   },
+  // --begin 5
   {
     what: 'transfer: a leads ballot 1, and only a transfer starts an election',
     events: aLeads,
     excluded: [...noElections, timeouts('learn'), announcements],
   },
+  // --begin 6
   {
     what: 'lost value: a has decided a command with b, and c, which lacks it, may campaign',
     events: decidedWithB,
     excluded: [fires('a'), fires('b'), timeouts('learn'), announcements],
   },
+  // --begin 7
   {
     what: 'lost promise: a leads ballot 1, and cannot reach c, to which the promise of b for ballot 2 is on its way',
     events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'prepare', 'c'), loseAllBut('promise', 'b', 'c')],
     excluded: [...noElections, timeouts('learn'), ...links('a', 'c'), ['c is asked']],
   },
+  // --begin 8
   {
     what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
     events: decidedWithB,
     excluded: [timeouts('heartbeat'), timeouts('learn'), announcements],
   },
+  // --begin 9
   {
     what: 'removed candidate: of four servers, d is removed, which only a knows; b has forgotten its promise to d',
     events: [...aLeads, ...dRemoved, ...dHasPromiseOfB, losesNewest('b', 1)],
@@ -168,6 +177,7 @@ export const beginnings: readonly Beginning[] = [
       ['d is asked'],
     ],
   },
+  // --begin 10
   {
     what: 'silent candidate: of five servers, d can reach only c; b has forgotten its promise to d, and demands a later ballot',
     events: [...aLeads, ...dHasPromiseOfB, losesNewest('b', 1), ...bGivesUpOnD],

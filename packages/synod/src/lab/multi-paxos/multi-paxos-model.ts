@@ -6,6 +6,7 @@ import {
   MultiPaxos,
   type MultiPaxosEnvironment,
   type MultiPaxosOptions,
+  type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
 import {
   changeBound,
@@ -108,29 +109,36 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: engineInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
-      within: ({ promised, round: heartbeatRound, role, highestRoundSeen: highestBallotSeen, compacted, log }) =>
-        isWithinEntries(compacted + log.length, bounds) &&
-        promised.round <= ballots &&
-        // A leader begins its first heartbeat round with its ballot, even if all heartbeats are dropped.
-        heartbeatRound <= Math.max(1, rounds) &&
-        // A canvasser is about to start the ballot after the highest that it has seen.
-        (role !== 'canvasser' || highestBallotSeen < ballots),
+      within: (state) => isWithin(state, bounds),
       // `withinText` and `firesText` tell the user what `within` and `fires` have left out.
       withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
-      // A timer fires only if that can have an effect within the bounds.
-      fires: (timer, { role, promised }) => {
-        // When the `lease` timer fires, a server stops trusting its leader, and may support a later ballot. After the
-        // last ballot that changes nothing.
-        if (timer === 'lease') return promised.round < ballots
-        // A leader uses its election timer only to check that it still has a quorum.
-        return timer !== 'election' || role !== 'leader' || checkQuorum
-      },
+      fires: (timer, state) => canTimerMatter(timer, state, bounds),
       firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
     },
     before,
     // Dead messages can no longer have an effect, so dropping them saves states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
+}
+
+function isWithin(state: MultiPaxosState, bounds: MultiPaxosBounds): boolean {
+  const { promised, round: heartbeatRound, role, highestRoundSeen: highestBallotSeen, compacted, log } = state
+  if (!isWithinEntries(compacted + log.length, bounds)) return false
+  if (promised.round > bounds.ballots) return false
+  // A leader begins its first heartbeat round with its ballot, even if all heartbeats are dropped.
+  if (heartbeatRound > Math.max(1, bounds.rounds)) return false
+  // A canvasser is about to start the ballot after the highest that it has seen.
+  return role !== 'canvasser' || highestBallotSeen < bounds.ballots
+}
+
+/** The search fires a timer only if that can have an effect within the bounds. */
+function canTimerMatter(timer: string, { role, promised }: MultiPaxosState, bounds: MultiPaxosBounds): boolean {
+  // When the `lease` timer fires, a server stops trusting its leader, and may support a later ballot. After the last
+  // ballot that changes nothing.
+  if (timer === 'lease') return promised.round < bounds.ballots
+  // A leader uses its election timer only to check that it still has a quorum.
+  if (timer === 'election' && role === 'leader') return bounds.checkQuorum
+  return true
 }
 
 /** Tells the user that the search leaves out the `lease` timeouts of the last ballot. */

@@ -57,6 +57,11 @@ export class ObservedMultiPaxos
    *
    * The check takes a membership as decided if its index is at most `commitIndex`. To tell it that some voters are
    * still needed, without making them the decided ones, this lists their membership at the index `neverCommitted`.
+   *
+   *   Slot 7 replaces c by d, and is ...     The list ends with
+   *   accepted, but not known as chosen      abd at 7, and abc at `neverCommitted`
+   *   chosen, and waits α slots (joint)      abd at 7, and both abd and abc at `neverCommitted`
+   *   in effect                              abd at 7
    */
   get known(): KnownMemberships {
     const { activeMembership, decided, log, compacted } = this.state

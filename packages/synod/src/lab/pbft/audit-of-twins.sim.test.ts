@@ -69,18 +69,26 @@ function contradictionIn(
     )
   const [first, second] = signatures.map(findSigned)
 
-  // A view change must report every request to which its sender has sent a commit since its stable checkpoint.
-  if (first?.type === 'commit' && second?.type === 'viewChange') {
-    const mustReport = second.view > first.view && second.stable.sequence < first.sequence
-    const isReported = second.prepared.some(({ sequence, view }) => sequence === first.sequence && view >= first.view)
-    return mustReport && !isReported ? 'a hidden commit' : undefined
-  }
+  if (first === undefined || second === undefined) return undefined
+  if (hidesCommit(first, second)) return 'a hidden commit'
+  return areConflictingVotes(first, second) ? 'two votes' : undefined
+}
 
-  // Otherwise they must be votes for different digests, with the same sequence number and view.
-  if (first === undefined || second === undefined || !('digest' in first && 'digest' in second)) return undefined
-  if (!('sequence' in first && 'sequence' in second) || first.sequence !== second.sequence) return undefined
-  const [view, otherView] = [first, second].map((vote) => ('view' in vote ? vote.view : undefined))
-  return view === otherView && first.digest !== second.digest ? 'two votes' : undefined
+/** A view change must report every request to which its sender has sent a commit since its stable checkpoint. */
+function hidesCommit(commit: Message, viewChange: Message): boolean {
+  if (commit.type !== 'commit' || viewChange.type !== 'viewChange') return false
+  const mustReport = viewChange.view > commit.view && viewChange.stable.sequence < commit.sequence
+  const isReported = viewChange.prepared.some(
+    ({ sequence, view }) => sequence === commit.sequence && view >= commit.view,
+  )
+  return mustReport && !isReported
+}
+
+/** Whether two messages are for different digests, with the same sequence number and view. Checkpoints have no view. */
+function areConflictingVotes(first: Message, second: Message): boolean {
+  if (!('digest' in first && 'digest' in second && 'sequence' in first && 'sequence' in second)) return false
+  const viewOf = (vote: Message): number | undefined => ('view' in vote ? vote.view : undefined)
+  return first.sequence === second.sequence && viewOf(first) === viewOf(second) && first.digest !== second.digest
 }
 
 /** Checks the audit after each run. Returns the kinds of forks and contradictions that occurred. */
@@ -118,7 +126,8 @@ const clusters = [
 
 for (const { names, liarCount, seeds } of clusters)
   test(`${liarCount} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
-    // Together, the runs must show both kinds of fork and both kinds of contradiction.
+    // Together, the runs must show both kinds of fork (the two decisions were made within a view, or across views), and
+    // both kinds of contradiction.
     expect(checkAuditOfRuns(names, liarCount, seeds)).toEqual(
       new Set(['within a view', 'across views', 'two votes', 'a hidden commit']),
     )

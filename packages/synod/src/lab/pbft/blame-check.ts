@@ -1,22 +1,10 @@
 import { overlay, present, type NodeId, type TimerName } from '../../core/index.ts'
-import {
-  primaryOf,
-  type Durable,
-  type Message,
-  type Pbft,
-  type PbftState,
-  type Request,
-} from '../../protocols/pbft/index.ts'
-import { requestOf } from '../../protocols/pbft/requests.ts'
+import { primaryOf, type Durable, type Message, type Pbft, type PbftState } from '../../protocols/pbft/index.ts'
 import type { Check } from '../../simulator/index.ts'
 import type { MemberEnvironment } from '../log-engine/engine-observer.ts'
+import { GivenRequests } from './given-requests.ts'
 
 type Environment = MemberEnvironment<Message, Durable>
-
-/** The key for the requests of the member `origin` that were given to a replica. */
-function givenKey(replica: NodeId, origin: NodeId): string {
-  return `${replica} ${origin}`
-}
 
 export const blameCheckName = 'a backup blames the primary only for a request that the primary was sent'
 
@@ -35,11 +23,7 @@ export const blameCheckName = 'a backup blames the primary only for a request th
 export class BlameCheck {
   private readonly check: Check
   private pbft: Pbft | undefined
-  /**
-   * The highest request number that was given to a replica, keyed by that replica and by the member that made the
-   * request (its `origin`). A member numbers its requests in order, in their field `sequence`.
-   */
-  private readonly highestGiven = new Map<string, number>()
+  private readonly given = new GivenRequests()
   /** The value of `state.pace.waited` when the `status` timer was last set. */
   private waitedBefore = 0
 
@@ -51,11 +35,11 @@ export class BlameCheck {
   watch(env: Environment, create: (env: Environment) => Pbft): Pbft {
     const watched = overlay(env, {
       send: (to: NodeId, message: Message): void => {
-        this.noteSent(to, message)
+        this.given.noteSent(to, message)
         env.send(to, message)
       },
       sendAhead: (to: NodeId, message: Message): void => {
-        this.noteSent(to, message)
+        this.given.noteSent(to, message)
         env.sendAhead(to, message)
       },
       setTimer: (timer: TimerName, min: number, max: number): void => {
@@ -66,32 +50,6 @@ export class BlameCheck {
 
     this.pbft = create(watched)
     return this.pbft
-  }
-
-  private noteSent(to: NodeId, message: Message): void {
-    if (message.type === 'bundle') for (const bundled of message.messages) this.noteSent(to, bundled)
-    if (message.type === 'request') this.noteGiven(to, message)
-  }
-
-  /** The primary evidently has every request that it has ordered in this view. */
-  private noteOrdered(state: PbftState, primary: NodeId): void {
-    for (const { proposed, accepted } of Object.values(state.slots)) {
-      // A slot is a position in the log. Either of these fields holds the primary's proposal for the position.
-      const prePrepare = proposed ?? accepted
-      if (prePrepare?.view !== state.view) continue
-
-      const request = requestOf(state, prePrepare.sequence, prePrepare.digest)
-      if (request !== undefined) this.noteGiven(primary, request)
-    }
-  }
-
-  private noteGiven(replica: NodeId, { command }: Request): void {
-    const key = givenKey(replica, command.origin)
-    this.highestGiven.set(key, Math.max(this.highestGiven.get(key) ?? 0, command.sequence))
-  }
-
-  private wasGiven(replica: NodeId, { origin, sequence }: { origin: NodeId; sequence: number }): boolean {
-    return sequence <= (this.highestGiven.get(givenKey(replica, origin)) ?? 0)
   }
 
   /** A backup sets a timer in both ways of blaming the primary, so that is when the check runs. */
@@ -110,7 +68,7 @@ export class BlameCheck {
     const isBackup = primary !== env.self
     if (!isBackup) return
 
-    this.noteOrdered(state, primary)
+    this.given.noteOrdered(state, primary)
 
     if (timer === 'viewChange') this.checkAwaited(env.self, state, primary)
     else if (counted > 0) this.checkPace(env.self, state, primary, counted)
@@ -123,7 +81,7 @@ export class BlameCheck {
     // Record for the run's report that the check was put to the test.
     this.check.markInForce()
 
-    if (this.wasGiven(primary, awaited)) return
+    if (this.given.has(primary, awaited)) return
     this.check.fail(`${self} times request ${awaited.sequence} of ${awaited.origin}, but has not sent it to ${primary}`)
   }
 
@@ -131,7 +89,7 @@ export class BlameCheck {
   private checkPace(self: NodeId, state: PbftState, primary: NodeId, counted: number): void {
     this.check.markInForce()
 
-    const given = Object.values(state.waiting).filter(({ request }) => this.wasGiven(primary, request.command))
+    const given = Object.values(state.waiting).filter(({ request }) => this.given.has(primary, request.command))
     if (counted <= given.length) return
     this.check.fail(
       `${self} counts ${counted} waiting requests against ${primary}, which was sent only ${given.length}`,

@@ -51,10 +51,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     const { change, few } = operation as RequestedChange
     const { replicas: voters } = newestOf(this.observers.values())
 
-    // A careful administrator does not remove so many honest voters that the faulty ones become too strong.
     if (change.type === 'remove') {
-      const staying = voters.filter((id) => id !== change.id && !this.leaving.has(id))
-      if (!toleratesFaulty(staying, voters, this.faulty)) {
+      if (!this.isSafeToRemove(change.id, voters)) {
         world.schedule.after(1, () => answer('rejected'))
         return
       }
@@ -65,7 +63,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     // the change can still take effect afterwards.
     this.quorumCheck?.requested([change])
 
-    // Faulty members consent to everything, so they are asked even when only a few are.
+    // With `few`, only the first voter is asked, and the faulty ones, which consent to everything.
     const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
 
     let unanswered = asked.length
@@ -80,6 +78,12 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
   }
 
+  /** A careful administrator does not remove so many honest voters that the faulty ones become too strong. */
+  private isSafeToRemove(removed: NodeId, voters: readonly NodeId[]): boolean {
+    const staying = voters.filter((id) => id !== removed && !this.leaving.has(id))
+    return toleratesFaulty(staying, voters, this.faulty)
+  }
+
   /** Asks one member for its consent. `answered` is called when it responds, or at once if it is down. */
   private askForConsent(id: NodeId, change: MembershipChange, voters: readonly NodeId[], answered: () => void): void {
     const { world } = this.context
@@ -88,16 +92,20 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       return
     }
 
-    // There are two ways to consent:
-    //
-    // - For a removal, an honest member is given the change itself. It checks the health of the remaining voters, and
-    //   then consents. This works only if the members share their health with each other.
-    // - In all other cases, the consent is written directly to the member's metadata, without any check.
+    const send = (request: MembershipChange, onOutcome: ChangeAnswer): void =>
+      world.act(id, () => world.node(id).member?.change([request], onOutcome))
+
+    // Usually the consent is written directly to the member's metadata, without any check.
     const membersShareHealth = this.quorumCheck !== undefined
     const checksHealth = change.type === 'remove' && membersShareHealth && !this.faulty.includes(id)
-    const directConsent = { type: 'update', id, contact: writeConsent(change) } as const
+    if (!checksHealth) {
+      send({ type: 'update', id, contact: writeConsent(change) }, answered)
+      return
+    }
 
-    const removesVoter = checksHealth && voters.includes(change.id)
+    // An honest member that knows its peers' health is given a removal itself. It checks the health of the remaining
+    // voters, and then consents.
+    const removesVoter = voters.includes(change.id)
     const onOutcome: ChangeAnswer = (outcome) => {
       // An outcome with a membership acknowledges the removal. The administrator may now switch the removed voter off,
       // so the others must have the new configuration on disk.
@@ -105,8 +113,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
         checkStoredHandover(this.context, this.observers, this.faulty, { removed: change.id, acknowledgedBy: id })
       answered()
     }
-    const request = checksHealth ? change : directConsent
-    world.act(id, () => world.node(id).member?.change([request], onOutcome))
+    send(change, onOutcome)
   }
 
   /** An honest member may halt as removed only if the newest membership no longer lists it. */

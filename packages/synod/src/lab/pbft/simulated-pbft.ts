@@ -5,6 +5,7 @@ import {
   type Message,
   type PbftEnvironment,
   type PbftOptions,
+  type PbftState,
   type Proposal,
 } from '../../protocols/pbft/index.ts'
 import { agreedTo, distorted, type Attack } from './attacks.ts'
@@ -33,6 +34,8 @@ export class StartedPbft extends Pbft {
 const receivedMax = 100
 /** The number of votes that the `equivocate` attack remembers having responded to. */
 const answeredMax = 1000
+/** The timer at which the `slow` attack sends the messages that it has held back. */
+const releaseTimer = 'liar'
 
 /**
  * Returns the function with which a Byzantine replica sends. It distorts each message to a peer, and passes the result
@@ -57,6 +60,46 @@ function distortingSender(
   return send
 }
 
+/** The messages that the `slow` attack holds back. The first one starts a timer, at which all are sent. */
+class HeldMessages {
+  private readonly env: PbftEnvironment
+  private readonly held: { readonly to: NodeId; readonly message: Message }[] = []
+
+  constructor(env: PbftEnvironment) {
+    this.env = env
+  }
+
+  hold(delay: Milliseconds, to: NodeId, message: Message): void {
+    this.held.push({ to, message })
+    if (this.held.length === 1) this.env.setTimer(releaseTimer, delay, delay)
+  }
+
+  release(): void {
+    for (const { to, message } of this.held.splice(0)) this.env.sendAhead(to, message)
+  }
+}
+
+/** Gathers what the attacks work with. `currentState` returns the replica's state, and is called only on demand. */
+function attackerOf(
+  env: PbftEnvironment,
+  options: PbftOptions,
+  held: HeldMessages,
+  currentState: () => PbftState,
+): Attacker {
+  return {
+    env,
+    get replicas() {
+      return currentState().replicas
+    },
+    get lastExecuted() {
+      return currentState().lastExecuted[env.self] ?? 0
+    },
+    options,
+    received: [],
+    later: (delay, to, message) => held.hold(delay, to, message),
+  }
+}
+
 /**
  * A Byzantine replica for simulated runs. It follows the protocol internally, but passes each message that it sends
  * through `distorted`, which alters it according to the attack. It has only its own key, so it cannot sign for others.
@@ -74,35 +117,13 @@ export class LyingPbft extends StartedPbft {
   private readonly twin: Twin | undefined
   /** The latest votes to which the `equivocate` attack has responded. */
   private readonly answered: string[] = []
-  /** The messages that the `slow` attack holds back. They are all sent when the timer named `liar` fires. */
-  private readonly held: { readonly to: NodeId; readonly message: Message }[]
+  private readonly held: HeldMessages
 
   constructor(env: PbftEnvironment, options: PbftOptions, onStart: (pbft: Pbft) => void, attack: Attack) {
     // `super` needs the distorting environment, and `this` cannot be used before that call. So the parts are built as
     // local variables first.
-    const held: { readonly to: NodeId; readonly message: Message }[] = []
-    const later = (delay: Milliseconds, to: NodeId, message: Message): void => {
-      held.push({ to, message })
-      if (held.length === 1) env.setTimer('liar', delay, delay)
-    }
-
-    // The attacker reads the replica's current state, but only after the constructor has returned. Its getters call
-    // these arrow functions, because `this` inside a getter would be the attacker itself.
-    const replicas = (): readonly NodeId[] => this.state.replicas
-    const lastExecuted = (): number => this.state.lastExecuted[env.self] ?? 0
-    const attacker: Attacker = {
-      env,
-      get replicas() {
-        return replicas()
-      },
-      get lastExecuted() {
-        return lastExecuted()
-      },
-      options,
-      received: [],
-      later,
-    }
-
+    const held = new HeldMessages(env)
+    const attacker = attackerOf(env, options, held, () => this.state)
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
     const sendDistorted = distortingSender(attacker, attack, twin)
 
@@ -132,11 +153,8 @@ export class LyingPbft extends StartedPbft {
     // The twin returns true if the timer was one of its own.
     if (this.twin?.timeout(timer) === true) return
 
-    if (timer === 'liar') {
-      for (const { to, message } of this.held.splice(0)) this.attacker.env.sendAhead(to, message)
-    } else {
-      super.timeout(timer)
-    }
+    if (timer === releaseTimer) this.held.release()
+    else super.timeout(timer)
   }
 
   /**

@@ -42,6 +42,9 @@ type CastVote = readonly [validator: NodeId, vote: LatestVote]
  * half believes that its branch is ahead, and votes for it. By the next slot everyone has all votes, and the branches
  * are tied again.
  *
+ * The defense is the proposer boost. The attacker's vote has a weight of 1, while a boost of 0.4 gives the slot's new
+ * block 0.4 × 16 = 6.4. Both halves then vote for that block's branch.
+ *
  * Returns the number of slots until the halves agree, or undefined if they do not within `slotsMax`.
  */
 export function balance({ boost, slotsMax }: Balancing): number | undefined {
@@ -51,7 +54,7 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
   const votersPerSlot = 2 * (honestVotersPerHalf + 1)
 
   for (let slot = 1; slot <= slotsMax; slot++) {
-    const epoch = 1 + Math.floor(slot / slotsPerEpoch)
+    const epoch = epochOf(slot)
 
     // The proposers come from the two halves in turn. A proposer builds on the head that its half sees, and its block
     // reaches everyone in time.
@@ -64,11 +67,7 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
     const votes: CastVote[] = []
     const chosenBranches = new Set<string>()
     for (const [side, view] of views.entries()) {
-      // The same validators vote in the same slot of every epoch, so they are named after that slot. Only a validator's
-      // latest vote counts, and voting for the same branch again would shift no weight. The attacker's two validators
-      // therefore swap sides every epoch.
-      const attacker = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
-      const attackersVote = { root: tipOf(view, side === 0 ? 'l' : 'r'), targetEpoch: epoch }
+      const [attacker, attackersVote] = attackersVoteFor(view, side, slot)
       stakes[attacker] = 1
       votes.push([attacker, attackersVote])
       receive(view, attacker, attackersVote)
@@ -76,6 +75,7 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
       // This half votes after it has seen that vote, but not the one that the other half is shown.
       const head = heaviestHead({ ...forkChoiceInput(view, stakes), boost: boosted })
       for (let i = 0; i < honestVotersPerHalf; i++) {
+        // The same validators vote in the same slot of every epoch, so they are named after that slot.
         const validator = `honest ${slot % slotsPerEpoch} ${side} ${i}`
         stakes[validator] = 1
         votes.push([validator, { root: head, targetEpoch: epoch }])
@@ -90,6 +90,22 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
     if (chosenBranches.size === 1) return slot
   }
   return undefined
+}
+
+function epochOf(slot: number): number {
+  return 1 + Math.floor(slot / slotsPerEpoch)
+}
+
+/**
+ * The vote that the attacker shows to one half: for the left branch on side 0, and for the right one on side 1.
+ *
+ * The attacker has two validators for each slot of an epoch. Only a validator's latest vote counts, so voting for the
+ * same branch again would shift no weight. The two therefore swap sides every epoch.
+ */
+function attackersVoteFor(view: View, side: number, slot: number): CastVote {
+  const epoch = epochOf(slot)
+  const validator = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
+  return [validator, { root: tipOf(view, side === 0 ? 'l' : 'r'), targetEpoch: epoch }]
 }
 
 function initialView(): View {

@@ -7,7 +7,7 @@ import {
   type Vote,
 } from '../../protocols/proof-of-stake/index.ts'
 import { addBlock, firstSide, type Side } from './model-side.ts'
-import { contradict } from './reference-branch.ts'
+import { contradict } from './conflicting-votes.ts'
 
 // A model of proof of stake's voting and finality rules, for `synod explore`. Two branches compete, and the model
 // checker tries every way in which the validators can divide their votes between them.
@@ -107,10 +107,8 @@ function afterEpoch(world: World, choices: EpochChoices, options: ProofOfStakeOp
   let { offended } = world
 
   const sides = world.sides.map((side) => {
-    const cast = (validator: NodeId, last: Vote | undefined): Vote | undefined => {
-      const content = voteFor(side.head, { validator, epoch, last }, options)
-      return content && { ...content, signature }
-    }
+    const cast = (validator: NodeId, last: Vote | undefined): Vote | undefined =>
+      voteOn(side, { validator, epoch, last }, options)
 
     // A Byzantine validator votes on each branch as if it had never voted before.
     const votes = choices.byzantine.flatMap((validator) => cast(validator, undefined) ?? [])
@@ -125,12 +123,26 @@ function afterEpoch(world: World, choices: EpochChoices, options: ProofOfStakeOp
       votes.push(vote)
     }
 
-    // The votes go into the second block of this epoch, or else into the first block of the next.
-    const isLate = choices.timing === 'an epoch late'
-    const middle = addBlock(side, isLate ? [] : votes, options)
-    return addBlock(middle, isLate ? votes : [], options)
+    return withTwoBlocks(side, votes, choices.timing, options)
   })
   return { sides, epoch: epoch + 1, lastVotes, offended }
+}
+
+/** The vote that the protocol tells a validator to cast on this branch, if any. `last` is its previous vote. */
+function voteOn(
+  side: Side,
+  voter: { readonly validator: NodeId; readonly epoch: number; readonly last: Vote | undefined },
+  options: ProofOfStakeOptions,
+): Vote | undefined {
+  const content = voteFor(side.head, voter, options)
+  return content && { ...content, signature }
+}
+
+/** Adds the second block of this epoch, and the first block of the next. Late votes go into the latter. */
+function withTwoBlocks(side: Side, votes: readonly Vote[], timing: Timing, options: ProofOfStakeOptions): Side {
+  const isLate = timing === 'an epoch late'
+  const middle = addBlock(side, isLate ? [] : votes, options)
+  return addBlock(middle, isLate ? votes : [], options)
 }
 
 /** The model for `synod explore`. */

@@ -36,6 +36,12 @@ interface HonestNodeHooks {
   readonly clockError: (id: NodeId) => Milliseconds
 }
 
+/** For example, a, b, c rotated by 1 is b, c, a. */
+function rotated(ids: readonly NodeId[], by: number): NodeId[] {
+  const first = by % Math.max(1, ids.length)
+  return [...ids.slice(first), ...ids.slice(0, first)]
+}
+
 /** Builds the basic system under test. */
 function validatorSubject({ addChecks, clockError }: HonestNodeHooks): StakeSubject {
   return chainSubject({
@@ -85,10 +91,8 @@ export const proofOfStakeSubject: StakeSubject = {
       // Chooses the "core": the nodes that must make progress once the faults have ended.
       core: (candidates: readonly NodeId[]) => {
         const honest = candidates.filter((id) => run.takesPart(id) && !liarsOf(settings).includes(id))
-        // Rotate the candidates, so that different seeds get different cores.
-        const first = plan.seed % Math.max(1, honest.length)
-        const rotated = [...honest.slice(first), ...honest.slice(0, first)]
-        return supermajorityOf(rotated, statesOf(plan.nodes), options)
+        // Different seeds should get different cores.
+        return supermajorityOf(rotated(honest, plan.seed), statesOf(plan.nodes), options)
       },
       // Whether the run may end: the core has made progress, or progress has become impossible.
       settled: (core: readonly NodeId[]) => {

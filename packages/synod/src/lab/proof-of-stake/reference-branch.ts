@@ -14,6 +14,7 @@
 import type { BlockId, Checkpoint } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block, Branch, ProofOfStakeOptions, Vote } from '../../protocols/proof-of-stake/index.ts'
+import { contradict } from './conflicting-votes.ts'
 
 /** The state of a branch after its newest block. Checkpoints are referred to by the numbers of their epochs. */
 export interface ReferenceBranch {
@@ -49,30 +50,6 @@ export function justifiedOf(branch: ReferenceBranch): Checkpoint {
   return checkpointOf(branch, Math.max(...branch.justified))
 }
 
-export function textOf({ epoch, root }: Checkpoint): string {
-  return `${epoch}:${root}`
-}
-
-/**
- * Whether two votes prove that a validator has cheated, for which it is _slashed_: it loses all its stake. A validator
- * must not cast two different votes for the same target epoch, nor a vote whose link surrounds that of another vote.
- */
-export function contradict(one: Omit<Vote, 'signature'>, other: Omit<Vote, 'signature'>): boolean {
-  if (one.validator !== other.validator) return false
-
-  if (one.target.epoch === other.target.epoch) {
-    // Besides its link, a vote names the newest block that the validator has seen (`head`).
-    const hasSameSource = textOf(one.source) === textOf(other.source)
-    return !hasSameSource || one.target.root !== other.target.root || one.head !== other.head
-  }
-  return surrounds(one, other) || surrounds(other, one)
-}
-
-/** For example, a link from epoch 1 to epoch 4 surrounds a link from epoch 2 to epoch 3. */
-function surrounds(outer: Omit<Vote, 'signature'>, inner: Omit<Vote, 'signature'>): boolean {
-  return outer.source.epoch < inner.source.epoch && outer.target.epoch > inner.target.epoch
-}
-
 /** Advances the branch to the given epoch, without adding blocks. */
 export function referenceIn(epoch: number, branch: ReferenceBranch, options: ProofOfStakeOptions): ReferenceBranch {
   let result = branch
@@ -94,7 +71,14 @@ function endEpoch(branch: ReferenceBranch, { leakQuotient }: ProofOfStakeOptions
   return { epoch: epoch + 1, last: branch.last, stakes, roots, justified, finalized, votes }
 }
 
-/** Returns the justified epochs and the finalized epoch that follow from the branch's votes. */
+/**
+ * Returns the justified epochs and the finalized epoch that follow from the branch's votes. For example, if epoch 3 is
+ * justified, a link with two thirds of the stake has this effect:
+ *
+ *   3 → 4    justifies 4, and finalizes 3
+ *   3 → 5    justifies 5, and finalizes 3 only if 4 is justified too
+ *   3 → 6    justifies 6, and finalizes nothing
+ */
 function countVotes(branch: ReferenceBranch): Pick<ReferenceBranch, 'justified' | 'finalized'> {
   const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (branch.stakes[id] ?? 0), 0)
   const totalStake = stakeOf(Object.keys(branch.stakes))
@@ -152,36 +136,59 @@ export function referenceAfter(
   const isCheckpoint = block.slot % options.slotsPerEpoch === 0
   const roots = isCheckpoint ? { ...before.roots, [before.epoch]: block.id } : before.roots
 
-  const stakes = { ...before.stakes }
-  const hasNoStake = (id: NodeId): boolean => (stakes[id] ?? 0) === 0
-  if (hasNoStake(block.producer)) return 'its producer has no stake'
+  if (hasNoStake(before.stakes, block.producer)) return 'its producer has no stake'
 
-  // A block may carry two kinds of evidence for slashing: pairs of votes that contradict each other, and pairs of
-  // different blocks that one validator has produced for the same slot.
-  const { proofs: votePairs, equivocations: blockPairs } = block
-  if (!votePairs.every(([one, other]) => contradict(one, other))) return 'its evidence shows no offense'
-  if (blockPairs.some(({ blocks }) => blocks[0].id === blocks[1].id)) return 'its evidence shows one block'
-  const slashed = [...votePairs.map(([vote]) => vote.validator), ...blockPairs.map(({ producer }) => producer)]
-  for (const id of slashed) {
-    if (hasNoStake(id)) return `it slashes ${id}, which has no stake`
-    stakes[id] = 0
-  }
+  const stakes = stakesAfterSlashing(before.stakes, block)
+  if (typeof stakes === 'string') return stakes
 
-  // A block's votes must link checkpoints of this branch, and target the current epoch or the previous one.
   const votes = [...before.votes]
+  const after = { ...before, last: block.id, stakes, roots, votes }
   for (const vote of block.votes) {
-    const { validator, source, target } = vote
-    const isOnBranch = ({ epoch, root }: Checkpoint): boolean => roots[epoch] === root
-    if (hasNoStake(validator)) return `it has a vote by ${validator}, which has no stake`
-    if (!isOnBranch(target) || target.epoch < before.epoch - 1) return 'it has a vote for another checkpoint'
-    if (!isOnBranch(source) || !before.justified.includes(source.epoch))
-      return 'it has a vote from an unjustified source'
-    if (source.epoch >= target.epoch) return 'it has a vote whose target is not after its source'
-    if (votes.some((earlier) => earlier.validator === validator && earlier.target.epoch === target.epoch))
-      return `it has a second vote by ${validator}`
+    const broken = brokenByVote(vote, after)
+    if (broken !== undefined) return broken
     votes.push(vote)
   }
-  return { ...before, last: block.id, stakes, roots, votes }
+  return after
+}
+
+function hasNoStake(stakes: ReferenceBranch['stakes'], id: NodeId): boolean {
+  return (stakes[id] ?? 0) === 0
+}
+
+/**
+ * A block may carry two kinds of evidence for slashing: pairs of votes that contradict each other, and pairs of
+ * different blocks that one validator has produced for the same slot. Returns the stakes after the offenders have lost
+ * theirs or, if the evidence is invalid, a string that says why.
+ */
+function stakesAfterSlashing(
+  before: ReferenceBranch['stakes'],
+  { proofs: votePairs, equivocations: blockPairs }: Block,
+): ReferenceBranch['stakes'] | string {
+  if (!votePairs.every(([one, other]) => contradict(one, other))) return 'its evidence shows no offense'
+  if (blockPairs.some(({ blocks }) => blocks[0].id === blocks[1].id)) return 'its evidence shows one block'
+
+  const stakes = { ...before }
+  const slashed = [...votePairs.map(([vote]) => vote.validator), ...blockPairs.map(({ producer }) => producer)]
+  for (const id of slashed) {
+    if (hasNoStake(stakes, id)) return `it slashes ${id}, which has no stake`
+    stakes[id] = 0
+  }
+  return stakes
+}
+
+/**
+ * Says why a block must not add this vote to the branch, or returns undefined. A vote must link checkpoints of the
+ * branch, and target the current epoch or the previous one.
+ */
+function brokenByVote({ validator, source, target }: Vote, branch: ReferenceBranch): string | undefined {
+  const isOnBranch = ({ epoch, root }: Checkpoint): boolean => branch.roots[epoch] === root
+  if (hasNoStake(branch.stakes, validator)) return `it has a vote by ${validator}, which has no stake`
+  if (!isOnBranch(target) || target.epoch < branch.epoch - 1) return 'it has a vote for another checkpoint'
+  if (!isOnBranch(source) || !branch.justified.includes(source.epoch)) return 'it has a vote from an unjustified source'
+  if (source.epoch >= target.epoch) return 'it has a vote whose target is not after its source'
+
+  const hasVoted = branch.votes.some((other) => other.validator === validator && other.target.epoch === target.epoch)
+  return hasVoted ? `it has a second vote by ${validator}` : undefined
 }
 
 /** Describes the first difference between the protocol's state of a branch and the reference. Undefined if none. */

@@ -1,14 +1,8 @@
 import type { BlockId, Checkpoint, TreeEntry } from '../../chain/index.ts'
 import { present } from '../../core/index.ts'
 import type { Block, Branch, ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
-import {
-  justifiedOf,
-  referenceAfter,
-  referenceGenesis,
-  referenceIn,
-  textOf,
-  type ReferenceBranch,
-} from './reference-branch.ts'
+import { textOf } from './conflicting-votes.ts'
+import { justifiedOf, referenceAfter, referenceGenesis, referenceIn, type ReferenceBranch } from './reference-branch.ts'
 import { leaderAt } from './reference-leader.ts'
 
 type Entry = TreeEntry<Block, Branch>
@@ -81,6 +75,14 @@ export class ReferenceTree {
    * Returns the head that the fork choice rule selects. From the finalized block, it descends to the child whose
    * subtree has the most votes. It considers only _viable_ blocks: the tips (blocks without children) whose branch has
    * the latest justified checkpoint, and the ancestors of those tips.
+   *
+   * In this example, each number is the stake that votes for the block itself:
+   *
+   *   finalized ── A (0) ── B (3)
+   *            │        └── C (2)
+   *            └── D (4)
+   *
+   * If all tips are viable, A's subtree outweighs D by 5 to 4, and the head is B. If only C and D are, the head is C.
    */
   head(state: ProofOfStakeState): BlockId {
     const finalizedBlock = state.finalized.root
@@ -89,25 +91,7 @@ export class ReferenceTree {
     const tips = [...children].flatMap(([id, childIds]) => (childIds.length === 0 ? [id] : []))
     const { justified, viableTips } = this.latestJustified(state, tips)
 
-    const viable = new Set(viableTips)
-    const weights = this.directWeights(state, justified)
-    const weightOf = (id: BlockId): number => weights.get(id) ?? 0
-
-    // In reverse order, each block comes after its children. So one pass adds up the weight of each subtree, and marks
-    // the ancestors of the viable tips.
-    for (const [id, childIds] of [...children].toReversed()) {
-      for (const child of childIds) weights.set(id, weightOf(id) + weightOf(child))
-      if (childIds.some((child) => viable.has(child))) viable.add(id)
-    }
-
-    // Descend to the heaviest viable child. The larger ID wins a tie.
-    let head = finalizedBlock
-    for (;;) {
-      const choices = (children.get(head) ?? []).filter((id) => viable.has(id))
-      const best = choices.toSorted((a, b) => weightOf(a) - weightOf(b) || (a < b ? -1 : 1)).at(-1)
-      if (best === undefined) return head
-      head = best
-    }
+    return heaviestViableTip(finalizedBlock, children, viableTips, this.directWeights(state, justified))
   }
 
   /**
@@ -151,6 +135,33 @@ export class ReferenceTree {
     if (state.timely?.slot === state.slot)
       add(state.timely.root, (total / this.options.slotsPerEpoch) * this.options.boost)
     return weights
+  }
+}
+
+/** Descends from `root`, always to the viable child with the heaviest subtree. The larger ID wins a tie. */
+function heaviestViableTip(
+  root: BlockId,
+  children: ReadonlyMap<BlockId, readonly BlockId[]>,
+  viableTips: readonly BlockId[],
+  directWeights: ReadonlyMap<BlockId, number>,
+): BlockId {
+  const viable = new Set(viableTips)
+  const subtreeWeights = new Map(directWeights)
+  const weightOf = (id: BlockId): number => subtreeWeights.get(id) ?? 0
+
+  // In reverse order, each block comes after its children. So one pass adds up the weight of each subtree, and marks
+  // the ancestors of the viable tips.
+  for (const [id, childIds] of [...children].toReversed()) {
+    for (const child of childIds) subtreeWeights.set(id, weightOf(id) + weightOf(child))
+    if (childIds.some((child) => viable.has(child))) viable.add(id)
+  }
+
+  let head = root
+  for (;;) {
+    const choices = (children.get(head) ?? []).filter((id) => viable.has(id))
+    const best = choices.toSorted((a, b) => weightOf(a) - weightOf(b) || (a < b ? -1 : 1)).at(-1)
+    if (best === undefined) return head
+    head = best
   }
 }
 

@@ -1,7 +1,13 @@
-import type { ProofOfStake, ProofOfStakeOptions, Vote } from '../../protocols/proof-of-stake/index.ts'
+import type {
+  Block,
+  ProofOfStake,
+  ProofOfStakeOptions,
+  ProofOfStakeState,
+  Vote,
+} from '../../protocols/proof-of-stake/index.ts'
 import { declareCheck, type Check } from '../../simulator/index.ts'
 import type { Checks } from '../chains/watched-node.ts'
-import { contradict } from './reference-branch.ts'
+import { contradict } from './conflicting-votes.ts'
 import { ReferenceTree } from './reference-tree.ts'
 import { blockRule, checkHead, checkKnownVotes, checkOwnVote, finalityRule, type Rule } from './validator-rules.ts'
 
@@ -12,8 +18,22 @@ import { blockRule, checkHead, checkKnownVotes, checkOwnVote, finalityRule, type
 // In a node's state, `decided` lists the final blocks, and `signed` its own votes.
 
 /**
+ * Whether the block competes with a final one. Heights start at 1, so with five final blocks, a new block's parent must
+ * have a height of at least 5.
+ */
+function forksBelowFinal({ tree, decided }: ProofOfStakeState, block: Block): boolean {
+  const parent = tree.entries[block.parent]
+  return parent !== undefined && parent.height < decided.length
+}
+
+/**
  * Returns a function that adds the checks to an honest node of this run, by wrapping the node's methods. Ordinary
  * invariants would come too late: they run after an event of the simulator, in which a node may take several steps.
+ *
+ *   The node ...       What is checked
+ *   adds a block       the block conflicts with no final one; all `stateRules`
+ *   begins a slot      all `stateRules`
+ *   signs a vote       the vote contradicts none of its earlier ones; `checkOwnVote`
  */
 export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: ProofOfStake) => void {
   const reference = new ReferenceTree(options)
@@ -51,14 +71,11 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
     // `take` adds a block to the tree, and returns whether it did.
     const take = node.take.bind(node)
     node.take = (block) => {
-      const { tree, decided } = node.state
-      // Block heights start at 1, so the last final block has the height `decided.length`. A block whose parent is
-      // lower than that competes with a final block.
-      const parentHeight = tree.entries[block.parent]?.height ?? Infinity
-      const forksBelowFinal = parentHeight < decided.length
+      // Test this first, because taking the block may make further blocks final.
+      const isConflicting = forksBelowFinal(node.state, block)
       if (!take(block)) return false
 
-      if (forksBelowFinal) report(validBlocks, 'accepted a block that conflicts with a final one')
+      if (isConflicting) report(validBlocks, 'accepted a block that conflicts with a final one')
       else checkState()
       return true
     }

@@ -1,7 +1,8 @@
 import type { BlockId } from '../../chain/index.ts'
 import type { Block, ProofOfStake, ProofOfStakeState, Vote } from '../../protocols/proof-of-stake/index.ts'
 import { forgedSignature } from './forging-validator.ts'
-import { checkpointOf, contradict, differenceOf, justifiedOf, textOf } from './reference-branch.ts'
+import { contradict, textOf } from './conflicting-votes.ts'
+import { checkpointOf, differenceOf, justifiedOf } from './reference-branch.ts'
 import { entryIn, type ReferenceTree } from './reference-tree.ts'
 
 // The rules that an honest proof-of-stake validator must follow in a simulated run. Most compare it with an independent

@@ -11,6 +11,15 @@ import {
 } from '../../protocols/proof-of-work/index.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
 
+/** Tries nonces until the block's hash meets its target, or until it misses it. */
+function mine(content: BlockContent, { meetsTarget }: { readonly meetsTarget: boolean }): Block {
+  const target = present(targetOf(content.bits), 'a forged block has a target')
+  for (let nonce = 0; ; nonce++) {
+    const block = blockOf(content, nonce)
+    if (isSolved(block.id, target) === meetsTarget) return block
+  }
+}
+
 /**
  * A miner that also sends forged blocks, to test whether the other nodes enforce the rules. Each forged block breaks
  * one rule, by as little as possible. It extends the miner's chain, so a node that fails to check that rule adopts it.
@@ -37,18 +46,12 @@ export class ForgingMiner extends SimulatedMiner {
     const valid = { ...present(this.state.candidate, 'a miner has a candidate'), payments: [] }
     const flaws = this.flawsOf(valid)
 
-    // One more index is drawn than there are flaws. That index gives undefined, and stands for a block whose content is
-    // valid, but whose hash misses the target.
-    const flaw = flaws[this.env.choose(flaws.length + 1)]
-    const content = { ...valid, ...flaw?.() }
-    const target = present(targetOf(content.bits), 'a forged block has a target')
+    // Either the content gets one of the flaws, or it stays valid and the block lacks the proof of work.
+    const choice = this.env.choose(flaws.length + 1)
+    if (choice === flaws.length) return mine(valid, { meetsTarget: false })
 
-    // A block with a flaw from the list must meet its target, and the block without proof of work must miss it.
-    const mustBeSolved = flaw !== undefined
-    for (let nonce = 0; ; nonce++) {
-      const block = blockOf(content, nonce)
-      if (isSolved(block.id, target) === mustBeSolved) return block
-    }
+    const flaw = present(flaws[choice], 'the choice is a flaw')
+    return mine({ ...valid, ...flaw() }, { meetsTarget: true })
   }
 
   /** Lists functions that each return a change which makes the block invalid. */

@@ -78,26 +78,14 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
     const run = baseSubject.play(plan, stage)
     const baseSubmit = run.submit.bind(run)
 
-    // Besides the usual operations, a hand-written scenario may tell a miner to mine selfishly, which means to withhold
-    // its blocks until publishing them wastes the other miners' work.
     run.submit = (id, client, operation, answer) => {
       if (!isSelfish(operation)) return baseSubmit(id, client, operation, answer)
-
-      // `member` is the node's running process, and is undefined while the node is down.
-      const { member } = stage.world.node(id)
-      // `call` runs the function inside that process, and `protocol` is the miner.
-      const hasSwitched = member?.call(() => member.protocol.mineSelfishly()) === true
-      return answer(hasSwitched ? 'ok' : 'rejected')
+      return answer(switchToSelfishMining(stage.world.node(id).member) ? 'ok' : 'rejected')
     }
-
-    // The extra time that the surviving miners get to agree after the faults end. The difficulty may by then be far too
-    // high for their hash rate, and a single miner may have to outgrow a rival branch on its own. So the time is based
-    // on the highest current difficulty, and on one miner's hash rate.
     run.catchUpTime = (survivors) => {
-      const hashes = survivors.map((id) => hashesForNextBlock(stage.world.node(id).member?.protocol.state))
-      return (blocksToConverge * Math.max(...hashes)) / hashRateOf(plan.settings as Json, plan.nodes)
+      const states = survivors.map((id) => stage.world.node(id).member?.protocol.state)
+      return timeToConverge(states, hashRateOf(plan.settings as Json, plan.nodes))
     }
-
     return run
   },
 }
@@ -105,6 +93,25 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
 /** Whether the operation is `{ "mineSelfishly": true }`, which switches a miner to selfish mining. */
 export function isSelfish(operation: unknown): boolean {
   return typeof operation === 'object' && operation !== null && 'mineSelfishly' in operation
+}
+
+/**
+ * A hand-written scenario may tell a miner to withhold its blocks until publishing them wastes the other miners' work.
+ * `miner` is the node's process, or undefined while the node is down. Returns whether it has switched.
+ */
+function switchToSelfishMining(miner: Miner | undefined): boolean {
+  // `call` runs the function as an event of that process.
+  return miner?.call(() => miner.protocol.mineSelfishly()) === true
+}
+
+/**
+ * The extra time that the surviving miners get to agree after the faults end. The difficulty may by then be far too
+ * high for their hash rate, and a single miner may have to outgrow a rival branch on its own. So the time is based on
+ * the highest current difficulty, and on one miner's hash rate.
+ */
+function timeToConverge(survivors: readonly (ProofOfWorkState | undefined)[], hashRate: number): number {
+  const hashesPerBlock = Math.max(...survivors.map(hashesForNextBlock))
+  return (blocksToConverge * hashesPerBlock) / hashRate
 }
 
 /** The expected number of hashes for the block that a miner is working on, which is its `candidate`. */

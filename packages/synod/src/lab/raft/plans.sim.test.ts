@@ -57,6 +57,7 @@ describe('a plan', () => {
     }
   })
 
+  // Admin operations add members, and those members get faults, client operations and bottlenecks of their own.
   test('loses only the events of added members when admin operations are disabled', () => {
     let plansWithAdminOperations = 0
 
@@ -69,7 +70,8 @@ describe('a plan', () => {
       // Apart from faults, client operations and bottlenecks (slow links, disks and state machines), the two plans are
       // the same.
       const { faults, operations, bottlenecks } = whole
-      expect({ ...without, faults, operations, bottlenecks }).toEqual({ ...whole, errands: [] })
+      const ignored = { faults: undefined, operations: undefined, bottlenecks: undefined, errands: undefined }
+      expect({ ...without, ...ignored }).toEqual({ ...whole, ...ignored })
 
       // The smaller plan has no bottleneck or fault that the whole plan lacks.
       expect(bottlenecks?.slice(0, without.bottlenecks?.length)).toEqual(without.bottlenecks)

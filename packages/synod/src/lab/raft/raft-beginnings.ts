@@ -1,5 +1,3 @@
-import type { NodeId } from '../../core/index.ts'
-import type { Message } from '../../protocols/raft/index.ts'
 import {
   asked,
   crashes,
@@ -13,11 +11,9 @@ import {
   silent,
   starts,
   timeouts,
-  receives,
   type Beginning,
-  type Step,
-  type Words,
 } from '../log-engine/model/beginning.ts'
+import { campaigns, commits, elected, gets, synced } from './raft-script-steps.ts'
 
 // Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker
 // reach states that are too far from the initial one. The servers are a to e. To "decide" an entry is to commit it, and
@@ -29,6 +25,10 @@ import {
 //   fires('a')                a's election timer fires. A second argument names another timer.
 //   gets('b', 'vote', 'a')    b receives a vote from a. Further arguments are parts of the message's JSON text.
 //   asked('a', 'propose 1')   A client makes a request of a.
+//   elected('a', 1, 'b')      a wins term 1 with the vote of b.
+//   campaigns('a', 'b')       a gets the pre-vote of b, and starts an election. Its vote requests stay in flight.
+//   commits('a', 'b')         a commits its newest entry with b.
+//   synced('a')               a's disk completes a sync.
 //   exchange('a', 'b')        These servers exchange messages until none has an effect.
 //   loseAll                   All messages in flight are lost. `loseAllBut(type, from, to)` spares some.
 //   losesNewest('b', 2)       b restarts without its two newest records.
@@ -45,30 +45,6 @@ import {
 //   silent('a')               Anything happens at a.
 //   noElections               An election, lease or heartbeat timer fires, on any server.
 
-/** `receives`, restricted to Raft's message types. */
-const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
-
-/** The node's disk completes a sync. This is a separate event only in a model with delayed syncs. */
-function synced(node: NodeId): Words {
-  return [`${node}: what was written is durable`]
-}
-
-/** The events of an election. The voters must be in an earlier term, and their logs must not be ahead. */
-function elected(leader: NodeId, term: number, ...voters: readonly NodeId[]): Words[] {
-  const inTerm = `"term":${term},`
-  return [
-    fires(leader),
-    gets(leader, 'vote', leader, inTerm),
-    ...voters.map((voter) => gets(voter, 'requestVote', leader, inTerm)),
-    ...voters.map((voter) => gets(leader, 'vote', voter, inTerm)),
-  ]
-}
-
-/** The events that commit the leader's newest entry, with one follower whose log matches up to that entry. */
-function commits(leader: NodeId, follower: NodeId): Words[] {
-  return [gets(leader, 'appended', leader), gets(follower, 'appendEntries', leader), gets(leader, 'appended', follower)]
-}
-
 const oneEntryDecided = [...elected('a', 1, 'b'), ...commits('a', 'b')]
 
 /** c times out twice. Its campaign in term 1 gets no votes, and it wins term 2 with the vote of b. */
@@ -76,7 +52,9 @@ const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
 
 /**
  * a leads term 1 and c leads term 2, but neither replicates its entry. a then learns of term 2, is elected for term 3,
- * and finds that b lacks a's entry from term 1.
+ * and finds that b lacks a's entry from term 1. The terms of the entries in the logs are then:
+ *
+ *   a: 1, 3      b: none      c: 2
  */
 const aInTerm3 = [
   ...elected('a', 1, 'b'),
@@ -89,21 +67,6 @@ const aInTerm3 = [
 
 /** a leads term 1, and all servers have decided its first entry. */
 const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
-
-/**
- * The start of an election with Pre-Vote. A server refuses pre-votes while it trusts its leader, so each voter's
- * `lease` timer fires first. The voters then grant their pre-votes, and the candidate starts the real election and
- * votes for itself. Its requests for the real votes stay in flight.
- */
-function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
-  return [
-    ...voters.map((voter) => fires(voter, 'lease')),
-    fires(candidate),
-    ...voters.map((voter) => gets(voter, 'requestVote', candidate)),
-    { each: [`${candidate} receives `, '"type":"vote"'] },
-    { each: [' is lost', '"preVote":true'] },
-  ]
-}
 
 /** After `aLeads`, a decides a command with b. b has the entry, but is never told that it is decided. */
 const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...commits('a', 'b'), loseAll]
@@ -144,19 +107,24 @@ const dActsAsLeader = [
 
 /** The `begin` bound selects one of these, counting from 1. */
 export const beginnings: readonly Beginning[] = [
+  // --begin 1
   { what: 'a leads term 1, and has decided its first entry with b', events: oneEntryDecided },
+  // --begin 2
   {
     what: 'a leads term 1, and has sent its entries to no server; c, in term 2, has decided its first one with b',
     events: [...elected('a', 1, 'b'), asked('a', 'propose 1'), ...cInTerm2, ...commits('c', 'b')],
   },
+  // --begin 3
   {
     what: 'c led term 2 without replicating its entry; a has an entry from term 1, and leads term 3 with the vote of b, which lacks that entry',
     events: aInTerm3,
   },
+  // --begin 4
   {
     what: "a leads term 1, and has decided its first entry with b; b leads term 2 with c's vote",
     events: [...oneEntryDecided, ...elected('b', 2, 'c')],
   },
+  // --begin 5
   {
     what: 'with delayed syncs, c is elected by a, and decides its first entry with b',
     events: [
@@ -173,6 +141,7 @@ export const beginnings: readonly Beginning[] = [
       gets('c', 'appended', 'b'),
     ],
   },
+  // --begin 6
   {
     what: "of five servers, a led term 1 and replicated two entries to b; c overwrote them on a in term 2; a leads term 3, and b's response is still in flight",
     events: [
@@ -187,6 +156,7 @@ export const beginnings: readonly Beginning[] = [
       ...elected('a', 3, 'd', 'e'),
     ],
   },
+  // --begin 7
   {
     what: 'c leads term 1, has decided its first entry with b, and has taken a command and a membership change that no other server knows; b, in term 2, has decided its entry with a, and taken a snapshot',
     events: [
@@ -200,6 +170,7 @@ export const beginnings: readonly Beginning[] = [
       asked('b', 'take snapshot 1'),
     ],
   },
+  // --begin 8
   {
     what: 'a leads term 1, has decided its first entry with b and taken a snapshot; it offers the snapshot to c, which receives the entry first',
     events: [
@@ -215,50 +186,60 @@ export const beginnings: readonly Beginning[] = [
       gets('a', 'appended', 'c'),
     ],
   },
+  // --begin 9
   {
     what: 'a leads term 1, all have decided its first entry, and no message is in flight',
     events: aLeads,
   },
+  // --begin 10
   {
     what: 'deposed leader: a leads term 1, and b may replace it',
     events: aLeads,
     excluded: [fires('c'), timeouts('heartbeat')],
   },
+  // --begin 11
   {
     what: 'new leader: a has decided a command with b, which does not know that, and has failed',
     events: decidedWithB,
     excluded: [...silent('a'), timeouts('heartbeat')],
   },
+  // --begin 12
   {
     what: 'restarted leader: a campaigns for term 2 with a heartbeat of term 1 still in flight, and c may replace it',
     events: [...aRestarted, fires('b', 'lease'), ...campaigns('a', 'c')],
     excluded: [fires('a'), fires('b'), timeouts('heartbeat'), ...links('a', 'b')],
   },
+  // --begin 13
   {
     what: 'transfer: a leads term 1, and only a transfer starts an election',
     events: aLeads,
     excluded: noElections,
   },
+  // --begin 14
   {
     what: 'lost entry: a has decided a command with b, and c, which lacks it, may campaign',
     events: decidedWithB,
     excluded: [fires('a'), fires('b'), ...links('a', 'c')],
   },
+  // --begin 15
   {
     what: 'lost vote: a leads term 1, and cannot reach c, to which the vote of b for term 2 is on its way',
     events: [...aLeads, ...campaigns('c', 'b'), gets('b', 'requestVote', 'c'), loseAllBut('vote', 'b', 'c')],
     excluded: [...noElections, ...links('a', 'c'), ['c is asked']],
   },
+  // --begin 16
   {
     what: 'damaged leader: a has decided a command with b, and any server may campaign when a restarts',
     events: decidedWithB,
     excluded: [timeouts('heartbeat')],
   },
+  // --begin 17
   {
     what: 'removed candidate: of four servers, d is removed, which only a knows to be committed; b has forgotten its vote for d',
     events: [...aLeads, ...dRemoved, ...dHasVoteOfB, losesNewest('b', 2)],
     excluded: [timeouts('election'), timeouts('heartbeat'), fires('b', 'lease'), ...links('a', 'd'), ...dActsAsLeader],
   },
+  // --begin 18
   {
     what: 'silent candidate: of five servers, d can reach only c, and b only a; b has forgotten its vote for d',
     events: [...aLeads, ...dHasVoteOfB, losesNewest('b', 2)],
@@ -273,11 +254,13 @@ export const beginnings: readonly Beginning[] = [
       ...['c', 'e'].map((id) => gets(id, 'appendEntries', 'a', '"entries":[]')),
     ],
   },
+  // --begin 19
   {
     what: 'learner: of four servers, d is a learner; a leads term 1 and reaches only d, and b may replace it',
     events: [...aLeads, asked('a', 'demote d'), exchange('a', 'b', 'c', 'd'), loseAll],
     excluded: [fires('c'), fires('d'), timeouts('heartbeat'), ...links('a', 'b', 'c')],
   },
+  // --begin 20
   {
     what: 'Figure 8: a leads term 3 and sends b its entry from term 1; c, which has an entry from term 2, may campaign',
     events: [...aInTerm3, { each: [' is lost'], except: [['"term":3,']] }],

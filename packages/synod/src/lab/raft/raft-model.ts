@@ -1,11 +1,10 @@
-import { simpleMembership, type NodeId } from '../../core/index.ts'
+import { simpleMembership } from '../../core/index.ts'
 import type { System } from '../../explorer/index.ts'
 import {
   defaultRaftOptions,
   isIrrelevant,
   Raft,
   type Durable,
-  type Message,
   type RaftEnvironment,
   type RaftOptions,
   type RaftState,
@@ -16,6 +15,7 @@ import { raftInputs } from './raft-inputs.ts'
 import { damageOf, entriesText, isWithinEntries, withLinks } from '../log-engine/model/engine-bounds.ts'
 import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
+import { RaftWithOldRejections } from './old-rejections.ts'
 import type { RaftBounds } from './raft-bounds.ts'
 import { majorityOverruled, raftProperties } from './raft-properties.ts'
 import { raftSteps } from './step-properties.ts'
@@ -89,28 +89,6 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
     before,
     // Dead messages can no longer have an effect, so dropping them saves states.
     ...(!bounds.dead && { dead: (message, from, state) => isIrrelevant(message, from, state) }),
-  }
-}
-
-/**
- * Behaves like earlier releases, with which today's leaders must be safe. A leader numbers its rounds of requests, and
- * a response names the round that it answers. When this follower rejects a request of an earlier term, it names that
- * old request's round. The leader of the current term must not take that for a response to its own round of that
- * number.
- */
-class RaftWithOldRejections extends Raft {
-  override receive(message: Message, from: NodeId): void {
-    const { currentTerm: term } = this.state
-    const isFromLeader = message.type === 'appendEntries' || message.type === 'installSnapshot'
-    if (!isFromLeader || message.term >= term || this.status.repairing) {
-      super.receive(message, from)
-      return
-    }
-
-    // A rejection at index 0 is Raft's way of telling an outdated leader the current term. Today's followers send the
-    // same message, but with round 0.
-    const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
-    this.env.send(from, { type: 'appended', term, matchIndex: 0, rejection, round: message.round })
   }
 }
 

@@ -28,14 +28,7 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   // The history of a state notes violations as they happen, and `violationOf` reads those of one kind.
   { kind: 'always', name: 'election safety, state machine safety', brokenHistory: violationOf('safety') },
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
-  ...raftInvariants
-    .filter(({ name }) => stateInvariants.has(name))
-    .map((invariant) => {
-      if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
-      // "Durable quorum" demands that a quorum has each committed entry on disk. Damage to a disk would violate it
-      // through no fault of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before.
-      return onEitherDisk(inOneSituation(byEitherMembership(invariant), followersFirst))
-    }),
+  ...raftInvariants.filter(({ name }) => stateInvariants.has(name)).map(asProperty),
   onEitherDisk({ name: 'elected by a quorum', broken: anyElectedWithoutQuorum }),
   onEitherDisk({ name: 'durable membership', broken: anyChangedWithoutQuorum }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
@@ -45,6 +38,15 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'sometimes', name: 'leaders of two terms', seen: twoLeaders },
   { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(hasOverwrittenEntry) },
 ]
+
+/** Converts one of the simulator's invariants to a property of a single global state. */
+function asProperty(invariant: RaftInvariant): SystemProperty<RaftState, Message, EnginePast> {
+  if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
+
+  // "Durable quorum" demands that a quorum has each committed entry on disk. Damage to a disk would violate it through
+  // no fault of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before.
+  return onEitherDisk(inOneSituation(byEitherMembership(invariant), followersFirst))
+}
 
 /** The coverage goal of Figure 8 (d), which shows why counting the replicas of an earlier term's entry is unsafe. */
 export const majorityOverruled: SystemProperty<RaftState, Message, EnginePast> = {
@@ -75,6 +77,9 @@ function lacksEntryOfMajority(leader: RaftState, states: readonly RaftState[]): 
  * Adapts an invariant about quorums to a single state. Suppose that a leader has appended a membership that is not
  * committed yet. The state does not show whether the leader's last commit came before or after that, and so which
  * membership's quorum it needed. The invariant is therefore violated only if it fails under both.
+ *
+ * For example, a has committed an entry with b among the voters a, b and c, and then appends a membership that adds d.
+ * Two of four would be no quorum, but two of three were one, so the invariant holds.
  */
 function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   return {

@@ -11,6 +11,13 @@ import type { LessorMember } from '../../../store/index.ts'
 // the time for which leaders work. Each leader submits a _probe_, an empty command, at regular intervals. As long as
 // its probes are applied in time, it is evidently working. Once leaders have worked long enough, the lease must be
 // gone.
+//
+// For example, a lease is abandoned in term 1, with a limit of 5100 ms:
+//
+//   term 1    any probes               nothing counts, because this leader may have renewed the lease
+//   term 2    9 probes in a row        the first 3 do not count, so leaders have worked for 6 × 500 = 3000 ms
+//   a minute without a leader          still 3000 ms
+//   term 3    8 probes in a row        3000 + 5 × 500 = 5500 ms, so the check fails if the lease still exists
 
 /** The interval between two probes, in milliseconds. */
 export const probeInterval = 500
@@ -39,6 +46,14 @@ interface Abandoned {
   worked: Milliseconds
 }
 
+/**
+ * The lease clock runs on two conditions. The store must have been upgraded to keep checkpoints. And the leader of this
+ * term must have claimed the leases, with a log entry that sets `leases.term`.
+ */
+function isLeaseClockRunning({ store }: LessorMember, term: number): boolean {
+  return store.hasRule('lease-checkpoints') && store.leases.term === term
+}
+
 /** Probes the leaders, and adds up their working time for each abandoned lease. */
 export class AbandonedLeases {
   private readonly check: Check
@@ -62,10 +77,7 @@ export class AbandonedLeases {
     const streak = this.streaks.get(member) ?? { term, length: 0, isInFlight: false }
     this.streaks.set(member, streak)
 
-    // The lease clock runs on two conditions. The store must have been upgraded to keep checkpoints. And this leader
-    // must have claimed the leases, with a log entry that sets `leases.term` to its own term.
-    const isTimeRunning = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
-    const mayProbe = leading && isTimeRunning() && !streak.isInFlight
+    const mayProbe = leading && isLeaseClockRunning(member, term) && !streak.isInFlight
 
     // The streak ends if a probe has to be skipped, or if a new term has begun.
     if (!mayProbe || streak.term !== term) streak.length = 0
@@ -76,7 +88,7 @@ export class AbandonedLeases {
 
     const finish = (isApplied: boolean): void => {
       streak.isInFlight = false
-      streak.length = isApplied && isTimeRunning() ? streak.length + 1 : 0
+      streak.length = isApplied && isLeaseClockRunning(member, term) ? streak.length + 1 : 0
       if (streak.length > 0) this.readLeaseClock(member)
       if (streak.length > uncountedProbes) this.countInterval(member, term)
     }

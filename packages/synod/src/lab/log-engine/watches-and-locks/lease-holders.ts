@@ -6,15 +6,15 @@ import { lostLease } from '../../../store/index.ts'
  * The callback of a grant or renewal. It receives the TTL in seconds that a member promised, `lostLease` if the lease
  * no longer exists, or undefined if there was no response.
  */
-export type Promised = (seconds: number | undefined) => void
+export type TtlCallback = (seconds: number | undefined) => void
 
 /** The lease clients' view of the world. Each request goes to any running member, and gets one callback. */
 export interface LeasedWorld {
   readonly random: RandomState
   now(): Milliseconds
   after(delay: Milliseconds, run: () => void): void
-  grant(id: bigint, ttlSeconds: number, promised: Promised): void
-  renew(id: bigint, promised: Promised): void
+  grant(id: bigint, ttlSeconds: number, onTtl: TtlCallback): void
+  renew(id: bigint, onTtl: TtlCallback): void
   /**
    * Reports that a lease was just promised for this long and will never be renewed. Another check watches it expire.
    */
@@ -30,6 +30,11 @@ const ttlSeconds = 3
 const pauseMax = 3300
 /** The TTL of the leases that are abandoned. It is longer than many leaders last, so it spans leader changes. */
 const abandonedTtlSeconds = 5
+
+/** Whether a member has responded with a TTL. Otherwise it has promised nothing, and there is nothing to check. */
+function hasTtl(seconds: number | undefined): seconds is number {
+  return seconds !== undefined && seconds !== lostLease
+}
 
 /**
  * Simulated clients that check that no lease ends early. When a member grants or renews a lease, it promises a TTL,
@@ -51,7 +56,7 @@ export class LeaseHolders {
   constructor(clients: readonly string[], world: LeasedWorld) {
     this.world = world
     for (const client of clients) this.grantOrRenewLater(client)
-    this.afterPause(() => this.stepOfAbandoningClient())
+    this.afterPause(() => this.takeLeaseToAbandon())
   }
 
   /** The lease that the client believes it holds. */
@@ -76,7 +81,7 @@ export class LeaseHolders {
     const id = held ?? this.newLeaseId()
     const askedAt = world.now()
 
-    const promised: Promised = (seconds) => {
+    const onTtl: TtlCallback = (seconds) => {
       if (seconds === lostLease) {
         this.held.delete(client)
       } else if (seconds !== undefined) {
@@ -86,33 +91,40 @@ export class LeaseHolders {
       this.grantOrRenewLater(client)
     }
 
-    if (held === undefined) world.grant(id, ttlSeconds, promised)
-    else world.renew(id, promised)
+    if (held === undefined) world.grant(id, ttlSeconds, onTtl)
+    else world.renew(id, onTtl)
   }
 
-  /** Asks for a new lease, or renews the lease `held` for the last time. Then schedules the next such step. */
-  private stepOfAbandoningClient(held?: bigint): void {
+  /** The unnamed client takes a lease. It abandons half of its leases at once, and renews the others once before. */
+  private takeLeaseToAbandon(): void {
     const { world } = this
-    const id = held ?? this.newLeaseId()
+    const id = this.newLeaseId()
     const askedAt = world.now()
 
-    const promised: Promised = (seconds) => {
-      // Without a promise there is nothing to check, so start again with a new lease.
-      if (seconds === undefined || seconds === lostLease) {
-        this.afterPause(() => this.stepOfAbandoningClient())
-        return
+    world.grant(id, abandonedTtlSeconds, (seconds) => {
+      if (hasTtl(seconds)) {
+        this.recordPromise(id, askedAt + seconds * 1000)
+        if (choose(world.random, 2) === 0) {
+          this.afterPause(() => this.renewAndAbandon(id))
+          return
+        }
+        world.abandoned(id, seconds)
       }
+      this.afterPause(() => this.takeLeaseToAbandon())
+    })
+  }
 
-      this.recordPromise(id, askedAt + seconds * 1000)
+  private renewAndAbandon(id: bigint): void {
+    const { world } = this
+    const askedAt = world.now()
 
-      // Half of the new leases are renewed once before they are abandoned.
-      const willRenew = held === undefined && choose(world.random, 2) === 0
-      if (!willRenew) world.abandoned(id, seconds)
-      this.afterPause(() => this.stepOfAbandoningClient(willRenew ? id : undefined))
-    }
-
-    if (held === undefined) world.grant(id, abandonedTtlSeconds, promised)
-    else world.renew(id, promised)
+    world.renew(id, (seconds) => {
+      if (hasTtl(seconds)) {
+        this.recordPromise(id, askedAt + seconds * 1000)
+        world.abandoned(id, seconds)
+      }
+      this.afterPause(() => this.takeLeaseToAbandon())
+    })
   }
 
   private newLeaseId(): bigint {

@@ -10,10 +10,7 @@ import {
   type ReplicatedStore,
   type StoreContext,
 } from '../../../store/index.ts'
-import type { Promised } from './lease-holders.ts'
-
-// Simulated lease requests report their outcome to a callback of the type `Promised`. It has nothing to do with
-// JavaScript's promises: it receives the number of seconds for which the cluster has promised to keep the lease.
+import type { TtlCallback } from './lease-holders.ts'
 
 /** One "incarnation" of a simulated member: its process from a start until the next crash. */
 export interface LeasingMember {
@@ -63,27 +60,8 @@ export class SimulatedLessor {
 
   constructor(incarnation: LeasingMember, machine: ReplicatedStore, isByzantine: boolean, simulated: SimulatedPorts) {
     const { after, upgradeAt, ...sharedPorts } = simulated
-    this.member = {
-      replica: incarnation,
-      get store() {
-        return machine.store
-      },
-      submit: (operation, context) => {
-        const out = new Writer()
-        encodeOperation(out, operation)
-        // The writer's `control` buffer holds the encoded bytes.
-        incarnation.submit(out.control.subarray(0, out.length), context)
-      },
-    }
-
-    const every = (interval: Milliseconds, run: () => void): (() => void) => {
-      after(interval, () => {
-        every(interval, run)
-        run()
-      })
-      // The lessor expects a function that cancels the timer. Here the timer simply ends with the incarnation.
-      return ignore
-    }
+    this.member = asLessorMember(incarnation, machine)
+    const every = repeatingWith(after)
 
     const ports: LessorPorts = { ...sharedPorts, every, later: (run) => after(0, run) }
     // A `WatchedLessor` also watches that the leader really expires the leases.
@@ -102,7 +80,7 @@ export class SimulatedLessor {
   }
 
   /** Asks for a new lease. `onTtl` receives its TTL in seconds, or undefined if the request failed. */
-  grant(id: bigint, ttlSeconds: number, onTtl: Promised): void {
+  grant(id: bigint, ttlSeconds: number, onTtl: TtlCallback): void {
     this.member.submit(
       { type: 'leaseGrant', id, ttlSeconds },
       {
@@ -117,10 +95,13 @@ export class SimulatedLessor {
    * Renews a lease as the server's keep-alive stream does, but without retries. `onTtl` receives the new TTL in
    * seconds, `lostLease` if the lease is gone, or undefined if the request failed.
    *
-   * The fast way is a lease query to the leader. If that is not possible, or gives no result, the slow way follows.
+   * There are three ways, in this order:
+   * 1. Send a lease query to the leader at once. If that is not possible, or gives no result, go on.
+   * 2. Make a linearizable read. If the lease is then gone, or this member can renew it by itself, respond.
+   * 3. Ask the leader: with another lease query, or else through the log.
    */
-  renew(id: bigint, onTtl: Promised): void {
-    // The response has a TTL for each lease in the request, or is undefined if the slow way is needed.
+  renew(id: bigint, onTtl: TtlCallback): void {
+    // The response has a TTL for each lease in the request, or is undefined if the query gave no result.
     const onResponse = (ttls: readonly number[] | undefined): void => {
       if (ttls === undefined) this.renewWithRead(id, onTtl)
       else onTtl(ttls[0])
@@ -130,8 +111,8 @@ export class SimulatedLessor {
     if (!isSent) this.renewWithRead(id, onTtl)
   }
 
-  /** The slow way begins with a linearizable read, after which this member's store shows whether the lease exists. */
-  private renewWithRead(id: bigint, onTtl: Promised): void {
+  /** Ways 2 and 3. After the linearizable read, this member's store shows whether the lease exists. */
+  private renewWithRead(id: bigint, onTtl: TtlCallback): void {
     const { lessor, member } = this
 
     const afterRead = (): void => {
@@ -144,6 +125,34 @@ export class SimulatedLessor {
     }
     member.replica.read({ readable: afterRead, applied: ignore, failed: () => onTtl(undefined) })
   }
+}
+
+function asLessorMember(incarnation: LeasingMember, machine: ReplicatedStore): LessorMember {
+  return {
+    replica: incarnation,
+    get store() {
+      return machine.store
+    },
+    submit: (operation, context) => {
+      const out = new Writer()
+      encodeOperation(out, operation)
+      // The writer's `control` buffer holds the encoded bytes.
+      incarnation.submit(out.control.subarray(0, out.length), context)
+    },
+  }
+}
+
+/** Builds a repeating timer from one that fires once. */
+function repeatingWith(after: SimulatedPorts['after']): LessorPorts['every'] {
+  const every = (interval: Milliseconds, run: () => void): (() => void) => {
+    after(interval, () => {
+      every(interval, run)
+      run()
+    })
+    // The lessor expects a function that cancels the timer. Here the timer simply ends with the incarnation.
+    return ignore
+  }
+  return every
 }
 
 /**

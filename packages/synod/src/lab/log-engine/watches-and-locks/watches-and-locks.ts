@@ -1,12 +1,13 @@
-import { choose, present, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
+import { choose, type Milliseconds, type NodeId } from '../../../core/index.ts'
 import type { Change, StoreOperation } from '../../../history/index.ts'
-import { declareCheck, Draws, type Answer, type CheckContext, type Plan } from '../../../simulator/index.ts'
+import { declareCheck, Draws, type Answer, type Plan } from '../../../simulator/index.ts'
 import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
 import { checkNames } from '../checks/store-checks.ts'
 import type { StoreClients } from '../store/store-client.ts'
 import { AbandonedLeases, probeInterval } from './abandoned-leases.ts'
-import { LeaseHolders, type Promised } from './lease-holders.ts'
+import { LeaseHolders } from './lease-holders.ts'
 import { LockHolders } from './lock-holders.ts'
+import { ReachableMembers, type ClientContext, type Incarnation } from './reachable-members.ts'
 import { gracePeriod, SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
 import { WatchingClients } from './watching-clients.ts'
 
@@ -16,29 +17,6 @@ import { WatchingClients } from './watching-clients.ts'
 const watchedKeys = [undefined, undefined, 'a', 'fenced']
 /** The clients that hold leases, and use them to compete for the lock. */
 const holders = ['holder 1', 'holder 2', 'holder 3']
-/** How long a client waits for a response, in milliseconds. */
-const clientTimeout = 5000
-
-/** The parts of a run that these clients use. */
-interface ClientContext extends CheckContext {
-  readonly world: {
-    readonly nodes: ReadonlyMap<NodeId, unknown>
-    readonly schedule: { after(delay: Milliseconds, run: () => void): void }
-    isUp(id: NodeId): boolean
-    /** Runs a call as an event of this member's process. */
-    act(id: NodeId, call: () => void): void
-  }
-  readonly now: () => Milliseconds
-}
-
-/** One process of a member, from a start until the next crash. */
-interface Incarnation {
-  readonly member: LeasingMember
-  /** The member's store. */
-  readonly machine: ReplicatedStore
-  /** Runs the member's "lessor", the part that renews and expires leases. That part itself is `leasing.lessor`. */
-  readonly leasing: SimulatedLessor
-}
 
 /** How a lock holder's operation ended. If it succeeded, `response` is its result as JSON. */
 interface OperationOutcome {
@@ -65,49 +43,50 @@ export class WatchesAndLocks {
    */
   private readonly upgradeAt: Milliseconds
   private readonly stage: ClientContext
-  /** The Byzantine members, which the clients avoid. Undefined unless the engine is one that tolerates such members. */
-  private readonly liars: readonly NodeId[] | undefined
-  private readonly random: RandomState
-  private readonly incarnations = new Map<NodeId, Incarnation>()
+  /** Whether the engine is one that tolerates Byzantine members. */
+  private readonly isByzantine: boolean
+  private readonly members: ReachableMembers
   /** A member may send its leader a "question" about a lease, such as a renewal. This is the ID of the last one. */
   private lastQuestionId = 0n
 
+  /** `liars` lists the Byzantine members. It is undefined unless the engine is one that tolerates such members. */
   constructor(plan: Plan, stage: ClientContext, clients: StoreClients, liars: readonly NodeId[] | undefined) {
     const { world, now } = stage
     this.stage = stage
-    this.liars = liars
+    this.isByzantine = liars !== undefined
+
+    // The lease and lock clients share one stream of random numbers, and the watching clients have another.
+    const draws = new Draws(plan.seed)
+    const random = draws.for('lock holders')
+    const members = new ReachableMembers(world, random, liars ?? [])
+    this.members = members
 
     // The changes of each revision. They are filled in below, and the watching clients compare their events with them.
     const revisions = new Map<number, readonly Change[]>()
-    // `draws.for` gives each group of clients its own random numbers.
-    const draws = new Draws(plan.seed)
     const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
     this.watching = new WatchingClients(watchedKeys, {
       random: draws.for('watching clients'),
       now,
       after,
-      up: () => this.runningMembers(),
+      up: () => members.running(),
       revisions,
       check: declareCheck(stage, checkNames.watches),
     })
 
-    this.random = draws.for('lock holders')
-    const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
+    const common = { random, now, after, isOver: () => now() >= plan.duration }
     // One run in four upgrades only after a third of its time. The others do so at once.
-    this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
+    this.upgradeAt = choose(random, 4) === 0 ? plan.duration / 3 : 0
 
     // The check of timely expiry does not apply to the Byzantine engine. There each member counts a lease's time by its
     // own clock, so a new leader that was cut off earlier has counted less of that time.
-    if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
+    if (!this.isByzantine) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leaseHolders = new LeaseHolders(holders, {
       ...common,
       abandoned: (id, seconds) => this.expectExpiry(id, seconds),
       check: declareCheck(stage, checkNames.leaseEnd),
-      // `onTtl` receives the number of seconds for which the cluster has promised to keep the lease.
-      grant: (id, ttl, onTtl: Promised) =>
-        this.callRandomMember(({ leasing }, respond) => leasing.grant(id, ttl, respond), onTtl),
-      renew: (id, onTtl: Promised) =>
-        this.callRandomMember(({ leasing }, respond) => leasing.renew(id, respond), onTtl),
+      grant: (id, ttl, onTtl) =>
+        members.callAny<number>(({ leasing }, respond) => leasing.grant(id, ttl, respond), onTtl),
+      renew: (id, onTtl) => members.callAny<number>(({ leasing }, respond) => leasing.renew(id, respond), onTtl),
     })
 
     const locks = new LockHolders(holders, {
@@ -129,7 +108,7 @@ export class WatchesAndLocks {
    * have renewed it, so the check counts only the time of leaders in later terms.
    */
   private expectExpiry(id: bigint, seconds: number): void {
-    const newestTerm = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
+    const newestTerm = this.members.newestTerm()
     const expiryLimitMs = seconds * 1000 + gracePeriod
     this.abandoned?.add(id, newestTerm, expiryLimitMs)
   }
@@ -146,7 +125,7 @@ export class WatchesAndLocks {
       clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
     }
 
-    this.callRandomMember<OperationOutcome>(request, (result) => {
+    this.members.callAny<OperationOutcome>(request, (result) => {
       if (result === undefined) {
         clients.abandoned(client)
         answer('unknown', '')
@@ -156,52 +135,11 @@ export class WatchesAndLocks {
     })
   }
 
-  private isHonest(id: NodeId): boolean {
-    return this.liars?.includes(id) !== true
-  }
-
-  /** Returns the honest members that are running. */
-  private runningMembers(): readonly NodeId[] {
-    const { world } = this.stage
-    return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.isHonest(id))
-  }
-
-  /**
-   * Chooses a random running member, and calls `request` there. `request` passes its result to `respond`. `onResult` is
-   * called exactly once: with that result, or with undefined if no member is running or the request times out.
-   */
-  private callRandomMember<Result>(
-    request: (incarnation: Incarnation, respond: (result: Result | undefined) => void) => void,
-    onResult: (result: Result | undefined) => void,
-  ): void {
-    const { world } = this.stage
-    const running = this.runningMembers()
-    // `choose` needs at least one alternative. If no member is running, `id` is undefined.
-    const id = running[choose(this.random, Math.max(1, running.length))]
-    if (id === undefined) {
-      onResult(undefined)
-      return
-    }
-
-    let isFinished = false
-    const finishOnce = (result: Result | undefined): void => {
-      if (!isFinished) onResult(result)
-      isFinished = true
-    }
-
-    world.act(id, () => {
-      // A paused member may get to the request only after the client has given up.
-      if (!isFinished) request(present(this.incarnations.get(id), 'a running member must be registered'), finishOnce)
-    })
-    world.schedule.after(clientTimeout, () => finishOnce(undefined))
-  }
-
   /** Called when a member starts. Returns the observers that must be told of the changes in its store. */
   began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
     const { world, now } = this.stage
 
-    const isByzantine = this.liars !== undefined
-    const leasing = new SimulatedLessor(member, machine, isByzantine, {
+    const leasing = new SimulatedLessor(member, machine, this.isByzantine, {
       // This is the world's clock. The member's own may run fast, and then its leases really would expire early.
       now,
       upgradeAt: this.upgradeAt,
@@ -209,17 +147,17 @@ export class WatchesAndLocks {
       // A timer fires only if the member has not restarted meanwhile.
       after: (delay, run) =>
         world.schedule.after(delay, () => {
-          if (this.incarnations.get(id)?.member === member) world.act(id, run)
+          if (this.members.latestOf(id)?.member === member) world.act(id, run)
         }),
     })
-    this.incarnations.set(id, { member, machine, leasing })
+    this.members.started(id, { member, machine, leasing })
 
     // The check of abandoned leases counts only the time in which a leader works. It measures that with regular probes.
     const { abandoned } = this
     if (abandoned !== undefined) leasing.every(probeInterval, () => abandoned.probe(leasing.member))
 
-    // The lessor always follows its store. The clients' checks do so only at an honest member.
-    if (!this.isHonest(id)) return [leasing.lessor]
+    // The lessor, which expires leases, always follows its store. The clients' checks do so only at an honest member.
+    if (!this.members.isHonest(id)) return [leasing.lessor]
 
     const watches = this.watching.began(id, machine)
     const leaseExpiries: StoreObserver = { ended: (lease) => this.leaseHolders.ended(lease.id) }
@@ -228,13 +166,11 @@ export class WatchesAndLocks {
 
   /** Whether a member's store still has leases. No client renews one after the faults end, so all must expire. */
   hasLeases(id: NodeId): boolean {
-    return (this.incarnations.get(id)?.machine.store.leases.count ?? 0) > 0
+    return (this.members.latestOf(id)?.machine.store.leases.count ?? 0) > 0
   }
 
   /** Checks that each watching client receives everything that the most advanced member has applied. */
   judge(): void {
-    const honest = [...this.incarnations].filter(([id]) => this.isHonest(id)).map(([, { machine }]) => machine)
-    const [newest] = honest.toSorted((a, b) => b.store.revision - a.store.revision)
-    this.watching.judge(present(newest, 'a run has members'))
+    this.watching.judge(this.members.newestStore())
   }
 }

@@ -59,10 +59,15 @@ export class HostedProtocol implements UserProtocol {
   /** Whether the current handler has sent any message. */
   private hasSent = false
 
-  constructor(env: HostEnvironment, { make, inputCount, lateDisk, onLargeChoice }: HostParts) {
+  constructor(env: HostEnvironment, parts: HostParts) {
     this.env = env
+    this.protocol = parts.make(this.userEnvironment(parts))
+    checkPlain(this.state, 'state')
+  }
 
-    // The protocol gets an environment in which some methods are replaced, to check or to intercept what it does.
+  /** The protocol gets an environment in which some methods are replaced, to check or to intercept what it does. */
+  private userEnvironment({ inputCount, lateDisk, onLargeChoice }: HostParts): UserEnvironment {
+    const { env } = this
     const interceptSend = (method: 'send' | 'sendAhead', to: NodeId, message: unknown, deferrable = false): void => {
       checkPlain(message, 'message')
       this.hasSent = true
@@ -93,8 +98,7 @@ export class HostedProtocol implements UserProtocol {
       },
     }
 
-    this.protocol = make(overlay(env, replacedMethods))
-    checkPlain(this.state, 'state')
+    return overlay(env, replacedMethods)
   }
 
   get state(): unknown {
@@ -145,11 +149,7 @@ export class HostedProtocol implements UserProtocol {
     try {
       // `notPromise` throws if the user has made the handler async.
       notPromise(handler(), 'the handler', name)
-      // A message that is handled here may append further ones, which this loop then also visits.
-      for (const [count, message] of this.messagesToSelf.entries()) {
-        assert(count < ownMessagesMax, 'it sends messages to itself without end')
-        this.protocol.receive(message, this.env.self)
-      }
+      this.deliverMessagesToSelf()
     } catch (error) {
       if (error instanceof NotExplorable || error instanceof AssertionFailed) throw error
       // As in the simulator, any exception in a handler is a violation.
@@ -163,5 +163,13 @@ export class HostedProtocol implements UserProtocol {
     checkPlain(this.state, 'state')
 
     for (const response of this.responses) this.env.respond(...response)
+  }
+
+  private deliverMessagesToSelf(): void {
+    // A message that is handled here may append further ones, which this loop then also visits.
+    for (const [count, message] of this.messagesToSelf.entries()) {
+      assert(count < ownMessagesMax, 'it sends messages to itself without end')
+      this.protocol.receive(message, this.env.self)
+    }
   }
 }

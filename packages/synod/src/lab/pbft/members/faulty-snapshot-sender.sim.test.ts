@@ -62,6 +62,20 @@ function clusterWithDBehind(): TallyCluster {
   return cluster
 }
 
+/**
+ * d calls `fetch` whenever a peer offers a snapshot. If d is idle, this lets an offer from b come first. The real offer
+ * follows only if d has not accepted that of b.
+ */
+function tryBFirstWhenIdle(cluster: TallyCluster): void {
+  const { fetcher } = cluster.present('d').snapshots
+  const fetch = fetcher.fetch.bind(fetcher)
+  const isIdle = (): boolean => !fetcher.isFetching
+  fetcher.fetch = (from, offered) => {
+    fetch(isIdle() ? 'b' : from, offered)
+    if (isIdle()) fetch(from, offered)
+  }
+}
+
 test('a faulty member that wins every snapshot fetch and sends one byte cannot keep a member from catching up', () => {
   const cluster = clusterWithDBehind()
   const faulty = cluster.present('b')
@@ -70,15 +84,7 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
   }
 
   cluster.start('d')
-  const { snapshots } = cluster.present('d')
-  const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
-  const isFetching = (): boolean => snapshots.fetcher.isFetching
-  // d calls `fetch` whenever a peer offers a snapshot. If d is idle, let b's offer come first. The real offer follows
-  // only if d has not accepted that of b.
-  snapshots.fetcher.fetch = (from, offered) => {
-    fetch(isFetching() ? from : 'b', offered)
-    if (!isFetching()) fetch(from, offered)
-  }
+  tryBFirstWhenIdle(cluster)
 
   cluster.run(1500)
   expect(putsAppliedBy(cluster, 'd')).toBeLessThan(70)

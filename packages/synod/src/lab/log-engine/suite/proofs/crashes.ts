@@ -45,14 +45,7 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   commit(world, 1)
   const accepted = range(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
 
-  const deadline = world.now + 5 * electionTimeout
-  // With no time limit, each step runs exactly one event.
-  for (let i = 0; i < events; i++) world.step(Infinity)
-  const wasAllApplied = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
-  // The caller tries later and later crashes until all is applied. With an engine that never applies the commands, its
-  // loop would not end, so fail once both the number of events and the time should have been enough.
-  const isOverdue = events >= crashPointsMin && world.now >= deadline
-  assert(wasAllApplied || !isOverdue, 'accepted commands must be decided')
+  const wasAllApplied = runEvents(world, events, accepted)
 
   // Whatever any member has applied is decided, and must survive the crash.
   const logs = [...world.members.values()].map(({ machine }) => machine.commands)
@@ -66,6 +59,20 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   const decided = present(longestLog, 'the longest decided log').join()
   assert(appliedCommands(world, id).startsWith(decided), `a crash after ${events} events lost a decided command`)
   return wasAllApplied
+}
+
+/** Runs this many events, and returns whether all members have then applied the commands. */
+function runEvents(world: World, events: number, commands: readonly number[]): boolean {
+  const deadline = world.now + 5 * electionTimeout
+  // With no time limit, each step runs exactly one event.
+  for (let i = 0; i < events; i++) world.step(Infinity)
+  const isAllApplied = running(world).every((id) => commands.every((sequence) => hasApplied(world, id, sequence)))
+
+  // With an engine that never applies the commands, `proveCrashSafety` would try later and later crashes forever. So
+  // fail once both the number of events and the time should have been enough.
+  const isOverdue = events >= crashPointsMin && world.now >= deadline
+  assert(isAllApplied || !isOverdue, 'accepted commands must be decided')
+  return isAllApplied
 }
 
 export function proveBlackoutSafety(world: World): void {

@@ -1,4 +1,4 @@
-import { assert, present, type Milliseconds } from '../../../../core/index.ts'
+import { assert, present, type Milliseconds, type NodeId } from '../../../../core/index.ts'
 import { electionTimeout } from '../engine-world.ts'
 import {
   assertEventually,
@@ -14,13 +14,20 @@ import {
 
 // The conformance suite's tests of deferrable messages. When a leader has decided a command, it notifies the followers.
 // An engine may mark such a notification as deferrable if no client is waiting at that follower, and a real member then
-// delays it. A deferrable message is also called "news", and `world.news` lists the receivers of those sent so far.
+// delays it.
 //
 // Commands and reads are identified by numbers, and `world.answered` has the reads that completed.
 // `commit(world, number)` proposes a command, and waits until all running members have applied it.
 
 /** "At once" means within this time, which is too short to wait for the next heartbeat. */
 const promptly = electionTimeout / 20
+
+/** Starts a new recording. Returns a test for whether a member has been sent a deferrable message since. */
+function watchDeferrable(world: World): (receiver: NodeId) => boolean {
+  // `news` lists the receivers of all deferrable messages.
+  world.news.length = 0
+  return (receiver) => world.news.includes(receiver)
+}
 
 /** A real member delays deferrable messages, so a message for which a client waits must not be deferrable. */
 export function proveDeferredNotifications(world: World): void {
@@ -32,20 +39,22 @@ export function proveDeferredNotifications(world: World): void {
   const other = present(followers[1], 'a second follower')
 
   // The leader proposes a command that the follower `waiting` has forwarded, so the client waits at that follower.
-  // Forget the news so far, to see only what this command causes.
-  world.news.length = 0
+  const wasDeferredForForwarded = watchDeferrable(world)
   const asked = world.now
   const commandBytes = 1
   assert(world.propose(leader, 2, commandBytes, waiting), 'the leader must accept a forwarded command')
   assertEventually(world, 'the forwarding member must learn the decision', () => hasApplied(world, waiting, 2))
   assert(world.now - asked < promptly, 'the decision must not wait for a heartbeat')
-  assert(!world.news.includes(waiting) && world.news.includes(other), 'only the other follower may be notified late')
+  assert(
+    !wasDeferredForForwarded(waiting) && wasDeferredForForwarded(other),
+    'only the other follower may be notified late',
+  )
 
   // No client waits at any follower for the leader's own command.
-  world.news.length = 0
+  const wasDeferredForOwn = watchDeferrable(world)
   commit(world, 3)
   assert(
-    world.news.includes(waiting) && world.news.includes(other),
+    wasDeferredForOwn(waiting) && wasDeferredForOwn(other),
     "notifications about the leader's own command must be deferrable",
   )
 }
@@ -55,7 +64,8 @@ export const newsDelay: Milliseconds = 100 * electionTimeout
 
 /**
  * Ten times, brings the world into a state in which only the leader knows of the latest decision, and yields that
- * command's sequence number. Each round waits a little longer, to reach another point between two heartbeats.
+ * command's sequence number. Each round waits a little longer, to reach another point between two heartbeats. The world
+ * must delay deferrable messages by `newsDelay`, so that the followers are not notified.
  */
 function* unannouncedDecisions(world: World): Generator<number> {
   for (const round of range(1, 10)) {
