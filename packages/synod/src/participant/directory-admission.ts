@@ -9,11 +9,11 @@ import {
   type Refusal,
 } from '../core/index.ts'
 import type { Admission } from './admission.ts'
+import { JoinerHandshakes } from './joiner-handshakes.ts'
 import type { Joiners } from './joiners.ts'
 import { withAdvice, type Role } from './lost-directory.ts'
 import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../member/disk/directory.ts'
 import { waitOrThrow, type Task } from '../member/disk/task.ts'
-import { readContact } from '../member/membership/contact.ts'
 import { KnownDisks } from '../member/membership/known-disks.ts'
 
 /** The dependencies of `DirectoryAdmission`. */
@@ -33,9 +33,6 @@ export interface DirectoryAdmissionParts {
   failed(error: DiskError): void
 }
 
-/** A joiner that signs has this feature in its contact. */
-export const signerFeature = 'signer'
-
 /**
  * Keeps a participant whose disk was wiped from rejoining under its old name, because it has forgotten its promises.
  *
@@ -54,11 +51,11 @@ export class DirectoryAdmission implements Admission {
   private readonly parts: DirectoryAdmissionParts
   private readonly directory: Directory
   private readonly knownDisks: KnownDisks
+  /** Undefined if this participant accepts no joiners. */
+  private readonly joinerHandshakes: JoinerHandshakes | undefined
   /** The contents of the file `identity`, once it has been read or created. It has the actual disk ID. */
   private identity: Identity | undefined
   private isAdmitted = false
-  /** The joiners whose disks this member remembers. */
-  private readonly signers = new Set<NodeId>()
   /** For a joiner: the members that have accepted it since its start. */
   private readonly welcomedBy = new Set<NodeId>()
   /** For a joiner: the members that refuse it for a lasting reason. */
@@ -84,6 +81,7 @@ export class DirectoryAdmission implements Admission {
       peerWelcomed: () => undefined,
       failed: (error) => parts.failed(error),
     })
+    if (parts.joiners !== undefined) this.joinerHandshakes = new JoinerHandshakes(this.knownDisks, parts.joiners)
   }
 
   get diskId(): string | undefined {
@@ -125,7 +123,7 @@ export class DirectoryAdmission implements Admission {
     this.knownDisks.restore(peers)
     // Apart from those of the members, only the disks of signers are saved.
     for (const id of Object.keys(peers.disks)) {
-      if (!this.isMember(id)) this.signers.add(id)
+      if (!this.isMember(id)) this.joinerHandshakes?.restoreSigner(id)
     }
 
     // An earlier process may have crashed after renaming one of these files into place, but before syncing the
@@ -146,8 +144,9 @@ export class DirectoryAdmission implements Admission {
   }
 
   private greetedByJoiner(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    const { joiners, identity } = this.parts
-    if (joiners === undefined || !this.parts.isOpen()) {
+    const { joinerHandshakes } = this
+    const { identity } = this.parts
+    if (joinerHandshakes === undefined || !this.parts.isOpen()) {
       const message = `${JSON.stringify(hello.from)} is not one of the participants, and ${identity.self} admits no joiners`
       answer({ code: 'unknown-member', message })
       return
@@ -156,37 +155,7 @@ export class DirectoryAdmission implements Admission {
     // Until this member is admitted, its own disk may be a replacement that has forgotten the disks of earlier joiners.
     if (!this.isAdmitted) return answer({ code: 'busy', message: `${identity.self} has not met all members yet` })
 
-    // A joiner is checked twice with `knownDisks.greeted`, which refuses a known name with another disk, and otherwise
-    // calls back once the `peers` file is durable. This first check keeps a refused signer from being recorded. The
-    // second, in `acceptOnceDurable`, waits until the record of a new signer is on disk.
-    this.knownDisks.greeted(hello, (mismatch) => {
-      const refusal = mismatch ?? joiners.refusalOf(hello) ?? this.registerIfSigner(hello, joiners.max)
-      if (refusal === undefined) this.acceptOnceDurable(hello, joiners, answer)
-      else answer(refusal)
-    })
-  }
-
-  /** Remembers the disk of a joiner that signs. Returns a refusal if too many are remembered already. */
-  private registerIfSigner({ from, to, diskId, contact }: Hello, max: number): Refusal | undefined {
-    const isSigner = readContact(contact).features.includes(signerFeature)
-    if (!isSigner || this.signers.has(from)) return undefined
-
-    if (this.signers.size >= max)
-      return { code: 'busy', message: `${to} has registered its limit of ${max} signers: raise \`joinersMax\`` }
-
-    this.signers.add(from)
-    // For a peer whose disk is not known yet, this remembers the disk.
-    this.knownDisks.checkDisk(from, diskId)
-    return undefined
-  }
-
-  private acceptOnceDurable(hello: Hello, joiners: Joiners, answer: (refusal: Refusal | undefined) => void): void {
-    // The joiner is checked again after the wait, because other joiners may have taken the last free places meanwhile.
-    this.knownDisks.greeted(hello, (mismatch) => {
-      const refusal = mismatch ?? joiners.refusalOf(hello)
-      if (refusal === undefined) joiners.add(hello)
-      answer(refusal)
-    })
+    joinerHandshakes.greeted(hello, answer)
   }
 
   disconnected(from: NodeId): void {
@@ -221,15 +190,18 @@ export class DirectoryAdmission implements Admission {
     // A joiner must not be able to stop a member.
     if (!this.isMember(by)) return undefined
 
-    const { identity, role, contacts } = this.parts
+    const { identity, role } = this.parts
     if (code === 'lost-disk')
       return { code, message: `${by} reports that ${identity.self} has lost its disk, and with it its promises` }
     if (code === 'running-elsewhere') return { code, message: `${message} (reported by ${by}): stop one of them` }
 
     // Other refusals never stop a member.
-    if (role === 'member') return undefined
+    return role === 'member' ? undefined : this.refusedAsJoiner(by, { code, message })
+  }
 
-    // A joiner gives up if every member refuses it for a lasting reason, and none has ever accepted it.
+  /** A joiner gives up if every member refuses it for a lasting reason, and none has ever accepted it. */
+  private refusedAsJoiner(by: NodeId, { code, message }: Refusal): Halt | undefined {
+    const { identity, contacts } = this.parts
     const isTemporary = code === 'busy'
     const wasEverAccepted = this.welcomedBy.size > 0
     if (isTemporary || wasEverAccepted) return undefined

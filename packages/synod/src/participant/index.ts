@@ -1,6 +1,7 @@
 /** Hosts a protocol that has no state machine or clients, with the member's journal, timers and disk identity. */
 export { admitAll } from './admission.ts'
-export { DirectoryAdmission, signerFeature } from './directory-admission.ts'
+export { DirectoryAdmission } from './directory-admission.ts'
+export { signerFeature } from './joiner-handshakes.ts'
 export { Joiners, joinerTickInterval } from './joiners.ts'
 export type { LostDirectory, Role } from './lost-directory.ts'
 export type { OpenProtocol } from './open-protocol.ts'

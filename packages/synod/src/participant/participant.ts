@@ -1,44 +1,33 @@
-import {
-  beginFrame,
-  Malformed,
-  openFrame,
-  sealFrame,
-  Writer,
-  type Codec,
-  type Command,
-  type Halt,
-  type Hello,
-  type Host,
-  type Index,
-  type NodeId,
-  type Ports,
-  type Protocol,
-  type Refusal,
-  type Reorganizes,
-  type TimerName,
+import type {
+  Codec,
+  Command,
+  Halt,
+  Hello,
+  Host,
+  Index,
+  NodeId,
+  Ports,
+  Protocol,
+  Refusal,
+  Reorganizes,
+  TimerName,
 } from '../core/index.ts'
 import { Journal } from '../journal/index.ts'
 import { EarlyArrivals, type Arrival } from './early-arrivals.ts'
-import { EarlySends } from './early-sends.ts'
+import { earlySendsTimer, MessageLinks } from './message-links.ts'
 import { diskHalt, runOpening } from '../member/disk/directory.ts'
 import { Effects } from '../member/effects.ts'
 import { Timers } from '../member/timers.ts'
 import { readJournal, withOptionalRecords } from './participant-journal.ts'
 import type { ParticipantParts, Responds } from './participant-parts.ts'
 
-// The participant has two timers of its own: one to retry a full disk, and one to retry messages whose link has not
-// opened yet. The names of the protocol's timers get a prefix, so that they cannot clash with these.
+// The participant has two timers of its own, `fullDiskTimer` and `earlySendsTimer`. The names of the protocol's timers
+// get a prefix, so that they cannot clash with these.
 const fullDiskTimer = 'room'
-const earlySendsTimer = 'links'
 const protocolTimerPrefix = 'protocol:'
 
 /** How long to wait before a full disk is tried again, in milliseconds. */
 const fullDiskRetryAfter = 1000
-/**
- * How long to wait before a message is tried again whose link has not opened yet. There are several links to each peer,
- * one per channel. The method `connected` is called for only one of them, so the others need this timer.
- */
-const linkRetryAfter = 50
 
 /**
  * Runs a protocol that has no state machine or clients, such as single-decree Paxos or a blockchain. It is the small
@@ -66,12 +55,9 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly effects: Effects<Message, Durable>
   private readonly timers: Timers
   private readonly journal: Journal<Durable | undefined>
-  /** The buffer in which each outgoing frame is encoded. */
-  private readonly out = new Writer()
+  private readonly links: MessageLinks<Message, Durable>
   /** Messages that have arrived before the protocol has started. */
   private readonly earlyArrivals = new EarlyArrivals<Message>()
-  /** Messages that wait for their link to open for the first time. */
-  private readonly earlySends: EarlySends<Message>
   /** The switches to another chain that the protocol has reported during the current call into it. */
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
   private isDiskFull = false
@@ -85,7 +71,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
     const { id, ports, codec, observer, segmentBytes } = parts
     this.timers = new Timers(ports.clock)
-    this.earlySends = new EarlySends(ports.clock, (to, message) => this.transmit(to, message))
+    this.links = new MessageLinks(parts, this.timers)
 
     this.journal = new Journal(
       ports.disk,
@@ -108,7 +94,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         observer.persisted?.(record)
         return this.journal.appended
       },
-      transmit: (to, message) => this.send(to, message),
+      transmit: (to, message) => this.links.send(to, message),
       setTimer: (timer, delay) => this.timers.set(`${protocolTimerPrefix}${timer}`, delay),
       clearTimer: (timer) => this.timers.clear(`${protocolTimerPrefix}${timer}`),
       random: () => ports.random(),
@@ -125,7 +111,13 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   // Opening
 
-  /** Reads the disk, after which links may open. If the disk is unusable, it halts and `done` receives undefined. */
+  /**
+   * Starts the participant, in three steps that each wait for the one before:
+   *
+   * 1. Read the journal. If the disk is unusable, the participant halts, and `done` receives undefined.
+   * 2. Sync the journal, call `done`, and connect to the peers.
+   * 3. Start the protocol, once the peers have admitted this participant.
+   */
   open(done: (opened: this | undefined) => void): void {
     const { ports, admission, contacts } = this.parts
     runOpening(readJournal(ports.disk, this.journal, admission), (recordsOrHalt) => {
@@ -190,7 +182,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
    */
   connected(to: NodeId): void {
     if (this.phase === 'halted') return
-    this.retryEarlySends()
+    this.links.retryEarlySends()
     this.parts.admission.welcomed(to)
   }
 
@@ -200,33 +192,24 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Called when a peer that is not one of the fixed members has left. */
   forget(peer: NodeId): void {
-    this.earlySends.forget(peer)
+    this.links.forget(peer)
   }
 
   /** Decodes a peer's frame, which has that link's wire `version`. Before admission, its message is only kept. */
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     if (this.phase !== 'joining' && this.phase !== 'running') return
 
-    const { ports, codec } = this
-    let message: Message
-    try {
-      const input = openFrame(frame, ports.checksum, version)
-      message = codec.readMessage(input)
-      input.done()
-    } catch (error) {
-      if (!(error instanceof Malformed)) throw error
-      // The frame counts as lost, which protocols must handle anyway.
-      ports.log.debug('drops a damaged frame', { from, why: error.message })
-      return
-    }
+    // A damaged frame counts as lost, which protocols must handle anyway.
+    const arrival = this.links.decode(from, frame, version)
+    if (arrival === undefined) return
 
     if (this.phase === 'running') {
-      this.receive({ from, message })
+      this.receive(arrival)
       return
     }
 
-    const isKept = this.earlyArrivals.add({ from, message }, frame.length)
-    if (!isKept) ports.log.debug('drops a message, because too many have arrived before its admission', { from })
+    const isKept = this.earlyArrivals.add(arrival, frame.length)
+    if (!isKept) this.ports.log.debug('drops a message, because too many have arrived before its admission', { from })
   }
 
   private receive({ from, message }: Arrival<Message>): void {
@@ -243,7 +226,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
       this.parts.goOn?.()
       if (timer === fullDiskTimer) this.retryFullDisk()
-      else if (timer === earlySendsTimer) this.retryEarlySends()
+      else if (timer === earlySendsTimer) this.links.retryEarlySends()
       else this.timeout(timer.slice(protocolTimerPrefix.length))
     }
     this.timers.rearm()
@@ -313,34 +296,6 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** Writes the records that were persisted in this turn of the event loop. */
   flush(): void {
     if (this.phase !== 'halted') this.journal.flush()
-  }
-
-  private send(to: NodeId, message: Message): void {
-    if (this.parts.waitsForLinks !== true) {
-      this.transmit(to, message)
-      return
-    }
-
-    const isWaiting = this.earlySends.send(to, this.codec.urgency(message), message)
-    if (isWaiting) this.timers.ensure(earlySendsTimer, linkRetryAfter)
-  }
-
-  private retryEarlySends(): void {
-    const isWaiting = this.earlySends.retry()
-    if (isWaiting) this.timers.ensure(earlySendsTimer, linkRetryAfter)
-  }
-
-  /** Returns false if the link has refused the message. */
-  private transmit(to: NodeId, message: Message): boolean {
-    const { ports, codec } = this
-    // A message's urgency selects the channel on which it travels.
-    const channel = codec.urgency(message)
-
-    beginFrame(this.out, ports.links.version?.(to, channel))
-    codec.message(message, this.out)
-    const isAccepted = ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
-    ports.log.debug(isAccepted ? 'sends' : 'cannot send', { to, message })
-    return isAccepted
   }
 
   /** Called after each sync of the journal. `count` is how many records since this start are now durable. */

@@ -46,8 +46,14 @@ const stallTime: Milliseconds = 10_000
  * Without this, the next start would replay the commands since the last snapshot. If the application's code or the
  * runtime has changed in between, a replayed command might have another result than it had the first time.
  *
- * `Member.stopAndSave` asks for the save, and `GracefulStop` calls `advance` in each tick to move it through the stages
- * above. Saving a large state may take any amount of time, so there is no timeout, except for a lack of progress.
+ * Two callers drive the save:
+ *
+ * 1. `Member.stopAndSave` has it created, and passes its own callback to `wait`.
+ * 2. `GracefulStop` calls `advance` in each tick, until the stage is `recording`. It then writes the commit index.
+ * 3. When that is durable, `Member.stopAndSave` calls `finish`, which runs the callbacks of `wait`.
+ *
+ * Saving a large state may take any amount of time, so there is no deadline. But if the save makes no progress for
+ * `stallTime`, `checkProgress` calls `finish` early.
  */
 export class FinalSave {
   private readonly core: FinalSaveCore
@@ -160,7 +166,9 @@ export class FinalSave {
     const { state, status, faultModel } = this.core
     if (faultModel.isByzantine || !this.reachesQuorum) return false
 
-    // The log may have become shorter since the stop began, if a new leader has discarded some of its entries.
+    // The member must apply its own log, and everything up to the leader's read index. For example, if the log ended at
+    // 40 when the stop began, and the read index is 42, the target is 42. The log may have become shorter since, if a
+    // new leader has discarded some of its entries.
     const ownEntries = Math.min(this.lastIndexAtStop, status.lastIndex)
     const target = Math.max(ownEntries, this.parts.reads.confirmations.index)
     return state.applied < target || (this.awaitsReadIndex && status.leader !== undefined)
@@ -173,6 +181,7 @@ export class FinalSave {
     return votersBeyondQuorum >= 0
   }
 
+  /** True on a draining follower that has received no read index since the stop began. Never true on the leader. */
   private get awaitsReadIndex(): boolean {
     return this.stage === 'draining' && this.parts.reads.confirmations.count === this.confirmationsBefore
   }

@@ -22,8 +22,12 @@ interface Parts extends FinalSaveParts {
 }
 
 /**
- * Decides when the process of a stopping member may end. By then, the member must have handed over its leadership,
- * responded to its requests, and recorded on disk how far it got.
+ * Decides when the process of a stopping member may end. `wait` begins the stop, and `flush` takes it through these
+ * steps:
+ *
+ * 1. Wait until the member is _drained_: it has handed over its leadership, and responded to its requests.
+ * 2. Only after `saveAtEnd`: wait until `FinalSave` has saved the state. It also limits the wait in step 1.
+ * 3. Record on disk how far the member got, and call the callbacks of `wait`.
  */
 export class GracefulStop {
   private readonly core: Core

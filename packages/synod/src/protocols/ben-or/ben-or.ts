@@ -34,7 +34,12 @@ const decisionIndex = 1
  * 3. Confirmation, only if the coin's option `confirmed` is set: the value that a majority has proposed, or `?`.
  *
  * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). The number of votes
- * that each of these needs, including the "majority" above, depends on the fault model, and is in `thresholds`.
+ * that each of these needs, including the "majority" above, depends on the fault model, and is in `thresholds`. For
+ * example, with n = 5, f = 2 and crash faults, a node waits for three proposals:
+ *
+ *     1 1 1   It decides 1.
+ *     1 ? ?   It adopts 1, and reports that in the next round.
+ *     ? ? ?   It tosses a coin for its next report.
  *
  * A node that decides announces that to the others, and normally stops voting. With Byzantine faults, the others may
  * still need its votes. It then keeps voting for a while, which is called helping (`helpOrStop`).
@@ -113,26 +118,34 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     this.advance()
   }
 
-  /**
-   * Handles another node's announcement of its decision, and decides the same once there are enough. With crash faults,
-   * one is enough. With Byzantine faults, f + 1 must agree, so that one of them is honest.
-   */
+  /** Handles another node's announcement of its decision. */
   private onDecided(message: Decided, from: NodeId): void {
-    const { state, options } = this
+    const { state } = this
     if (hasStopped(state) || from in state.deciders) return
     state.deciders[from] = message
 
-    const agreeing = this.announcementsOf(message.value)
+    if (state.decided === undefined) this.decideIfAnnounced(message.value)
+    else this.helpOrStop(state.decided)
+
+    // The announcement also counts as its sender's vote in later rounds, which may complete an exchange.
+    this.advance()
+  }
+
+  /**
+   * Decides a value that enough others have announced. With crash faults, one announcement is enough. With Byzantine
+   * faults, f + 1 must agree, so that one of them is honest.
+   */
+  private decideIfAnnounced(value: Bit): void {
+    const { options } = this
+    const agreeing = this.announcementsOf(value)
     const needed = options.faults === 'crash' ? 1 : options.f + 1
+    if (agreeing.length < needed) return
 
     // Our own announcement must name a round, and the others will count it as our vote in all rounds after that one.
-    // That is right only if some node had really decided by then. A faulty node might claim too early a round, so we
-    // take the latest one claimed, which is no earlier than the claim of an honest node.
+    // That is right only if some node had really decided by then. If the announcements name the rounds 1 and 4, the
+    // first may be a faulty node's, so we take 4: the latest claim is no earlier than that of an honest node.
     const latestRound = Math.max(...agreeing.map(({ round }) => round))
-    if (state.decided !== undefined) this.helpOrStop(state.decided)
-    else if (agreeing.length >= needed) this.decide(latestRound, message.value)
-
-    this.advance()
+    this.decide(latestRound, value)
   }
 
   /** The announcements from other nodes that they have decided this value. */

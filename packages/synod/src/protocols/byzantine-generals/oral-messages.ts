@@ -93,7 +93,8 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
    */
   mostMessages(round: number): number {
     // In round r, a path has r generals, so r − 2 of them are between the commander and the sender. The first can be
-    // any general but three: the commander, the sender and this one. Each further position has one choice less.
+    // any general but three: the commander, the sender and this one. Each further position has one choice less. With
+    // seven generals, that gives 1, 1, 4 and 4 × 3 paths in the rounds 1 to 4.
     let paths = 1
     for (let between = 0; between < round - 2; between++) paths *= this.generals.length - 3 - between
     return paths
@@ -103,6 +104,9 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
    * The order that this general attributes to the last general on the path. It is the majority of what that general
    * said directly, and of what the others report it to have said. Nobody reports on a path of the full length, so there
    * the direct order counts alone.
+   *
+   * For example, in OM(1) with the commander a, lieutenant b has heard "attack" on the paths [a] and [a, c], and
+   * "retreat" on [a, d]. The path [a] resolves to the majority of these three, which is "attack".
    */
   private resolveOrder(state: OralState, path: readonly NodeId[]): Order {
     const received = state.heard[this.key(path)] ?? this.retreat

@@ -40,7 +40,15 @@ const decisionIndex = 1
  * not begun.
  *
  * The paper assumes reliable links, but ours may lose messages. So a waiting node periodically resends its last message
- * with the flag `again`, and the receiver responds with whatever the sender seems to have missed.
+ * with the flag `again`, and the receiver responds with whatever the sender seems to have missed:
+ *
+ *     Sender        Waits for      Sends again   Response
+ *     any node      the proposal   `estimate`    `proposal`, if there is one yet
+ *     any node      the decision   `ack`         none while the round goes on
+ *     coordinator   estimates      `round`       `estimate`
+ *     coordinator   acks           `proposal`    `ack`
+ *
+ * A receiver that has already decided responds with `decision` instead, and one in a later round with `round`.
  */
 export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durable> {
   state: ChandraTouegState = initialChandraTouegState()

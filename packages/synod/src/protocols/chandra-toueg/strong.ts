@@ -31,6 +31,9 @@ const decisionIndex = 1
  * 2. In round n, each node sends all proposals that it knows, and keeps only those that are in every message.
  * 3. That leaves the same proposals on every node, and each decides the first of them.
  *
+ * For example, a, b and c each propose a value, and a crashes after sending its own only to b. In round 2, b relays it
+ * to c. In round 3, b and c both send all three proposals, so both decide a's.
+ *
  * `Values` is a set of proposals, keyed by the node that made each. A node's state has:
  *
  * - `round`: the current round, or 0 before the node has begun.

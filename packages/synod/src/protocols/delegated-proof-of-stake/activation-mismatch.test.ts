@@ -17,7 +17,7 @@ import type { Durable } from './messages.ts'
 // producers to slot 10, and `restartWith(option)` restarts all nodes. In `scheduleAfterVote`, a node with a tenth of
 // the stake votes for new producers, which succeeds only under the earlier rules.
 
-test('a producer that has missed the change returns with its disk', () => {
+test('a producer that has missed the change of rules rejoins the chain once it restarts with the option', () => {
   // a and b are the producers, so finality needs both. Each start of a node reads `options` again.
   const options = { ...chainOptions('ab', { a: 9, f: 1 }), safeElectionsFrom: Infinity }
   const world = startProducers('abf', options)

@@ -19,8 +19,13 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 export const noActivation: number = Number.MAX_SAFE_INTEGER
 
 /** Returns the state of the branch after this block, or undefined if the block is invalid under the rules in force. */
-export function extendBranch({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
-  return branchAfter(parent, block, options, state.safeElectionsFrom ?? noActivation)
+export function extendBranch(node: Node, parent: Entry, block: Block): Branch | undefined {
+  return branchAfter(parent, block, node.options, slotInForce(node))
+}
+
+/** The activation slot that applies now. A journal without a `rules` record has only known the earlier rules. */
+function slotInForce({ state }: Node): number {
+  return state.safeElectionsFrom ?? noActivation
 }
 
 /** Whether the operators have yet to choose a slot. Until then, the journal must stay readable for earlier releases. */
@@ -45,18 +50,21 @@ export function checkActivationSlot(options: DelegatedProofOfStakeOptions): void
 
 /** Settles the activation slot, once the journal has been read. Throws if the option contradicts decided blocks. */
 export function activate(node: Node): void {
-  const { state, env, options } = node
-  const stored = state.safeElectionsFrom ?? noActivation
-  // `state.open` lists the blocks that the journal has restored. Without blocks or a `rules` record, the chain is new.
-  const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
-
-  // The option takes precedence. Without it, a new chain is safe from slot 0, and a stored one keeps its slot.
-  const wantedOrInfinity = options.safeElectionsFrom ?? (isNewChain ? 0 : stored)
-  // This turns `Infinity` into a number that can be stored.
-  const wanted = Math.min(wantedOrInfinity, noActivation)
+  const stored = slotInForce(node)
+  const wanted = wantedSlot(node, stored)
 
   changeRules(node, wanted)
-  if (wanted !== stored) env.persist({ type: 'rules', safeElectionsFrom: wanted })
+  if (wanted !== stored) node.env.persist({ type: 'rules', safeElectionsFrom: wanted })
+}
+
+/** The option takes precedence. Without it, a new chain is safe from slot 0, and a stored one keeps its slot. */
+function wantedSlot({ state, options }: Node, stored: number): number {
+  // `state.open` lists the blocks that the journal has restored. Without blocks or a `rules` record, the chain is new.
+  const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
+  const slot = options.safeElectionsFrom ?? (isNewChain ? 0 : stored)
+
+  // This turns `Infinity` into a number that can be stored.
+  return Math.min(slot, noActivation)
 }
 
 /**
@@ -66,7 +74,7 @@ export function activate(node: Node): void {
  */
 export function changeRules(node: Node, wanted: number): void {
   const { state, chain } = node
-  const stored = state.safeElectionsFrom ?? noActivation
+  const stored = slotInForce(node)
   state.safeElectionsFrom = wanted
   if (wanted === stored) return
 

@@ -15,7 +15,8 @@ import { genesisOf } from './state.ts'
 // called `choices`. An elected schedule waits in `next` until the block that elected it is irreversible.
 //
 // A block becomes irreversible in two stages. It is `proposed` once over two thirds of the producers have confirmed it,
-// and `irreversible` once as many have shown that they know this. Both fields are heights.
+// and `irreversible` once as many have shown that they know this. Both fields are heights. With four producers, block
+// 1 is normally proposed at block 3, and irreversible at block 5.
 
 const genesis = { time: 0, balances: {}, stakes: { x: 3, y: 2, z: 2 }, schedule: ['a', 'b', 'c', 'd'] }
 const options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: 4 }

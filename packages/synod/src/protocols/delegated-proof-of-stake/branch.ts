@@ -20,7 +20,11 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //
 // A block becomes irreversible in two stages. It is "proposed" once over two thirds of the producers have confirmed it,
 // and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
-// over when the block that elected it is irreversible. That is a "handover".
+// over when the block that elected it is irreversible. That is a "handover". With four producers that miss no turn:
+//
+//   block 1   Its votes elect new producers, which wait in `next`.
+//   block 3   Three producers have confirmed block 1, so it is proposed.
+//   block 5   Three producers have shown that they know this. Block 1 is irreversible, and the new producers take over.
 //
 // Stored chains may also have slots before `safeElectionsFrom`, which keep the election rules of earlier releases.
 // Their elections and handovers are in `earlier-rules.ts`. All later slots follow the "safe" rules in this file.

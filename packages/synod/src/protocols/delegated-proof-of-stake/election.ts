@@ -31,7 +31,10 @@ export function electedSchedule(
   //
   // A current producer normally needs no such threshold, and keeps its seat unless it is outranked. The exception is a
   // clear result, in which every name has either passed the threshold or has no support at all. Then only those that
-  // passed are elected, so the schedule may shrink.
+  // passed are elected, so the schedule may shrink. For example, with the producers a, b, c and d:
+  //
+  // - All holders vote for a, b and c. The result is clear, and d loses its seat.
+  // - A holder with 1% of the stake votes for x instead. The result is not clear, so d stays, and x is not elected.
   const supported = candidates.filter(({ support }) => support > 0)
   const isClearResult = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
   const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !isClearResult))

@@ -17,8 +17,10 @@ import { choicesForNextBlock } from './voting.ts'
 //    proposed less far. That height is its "lock". A lock also has a `term`, which rises whenever newly elected
 //    producers take over, and a later term counts for more than any height.
 //
-// For rule 1, `state.produced.height` is the greatest height at which this node has signed a block, on any branch.
-// `state.produced.block` is the block that it signed last, which may be lower.
+// For example, a producer signs block 12 of a branch that is then proposed up to height 9. It may later switch to a
+// branch that is proposed up to 9 or more, but not to one that is proposed up to 8. If its first block there has the
+// height 11, that block confirms nothing. `state.produced.block`, the last signed block, is then block 11, while
+// `state.produced.height`, the greatest signed height, stays 12.
 
 /** A producer confirms only the blocks of this many rounds. In a round, each producer has one turn. */
 const roundsConfirmed = 8

@@ -119,19 +119,22 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     if (stampAge === 'stale') return
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
 
-    // A suspicion was wrong, and the timeout too short, unless the sender has restarted since its last message.
-    const isFromSuspect = this.suspects(from)
-    const hasRestarted = stampAge === 'another life'
-    if (isFromSuspect && !hasRestarted) this.increaseTimeout(from)
+    if (this.suspects(from)) {
+      // The suspicion was wrong, and the timeout too short, unless the sender has restarted since its last message.
+      const hasRestarted = stampAge === 'another life'
+      if (!hasRestarted) this.increaseTimeout(from)
+      // All suspects come before the target on the ring, so this one is now the first trusted successor.
+      this.trustAsTarget(from)
+    } else if (from === this.target) {
+      this.trustAsTarget(from)
+    }
+  }
 
-    // A reply matters only if it is from the target or from a suspect. All suspects come before the target on the ring,
-    // so a suspect that replies becomes the new target.
-    if (!isFromSuspect && from !== this.target) return
-    this.update({ suspected: without(this.state.suspected, from) })
-
-    // The sender is our target now, so restart its timeout.
-    this.stopMonitoringAfter(from)
-    this.env.clearTimer(`doubt ${from}`)
+  /** Makes a process that has just replied the target, or keeps it as the target, and restarts its timeout. */
+  private trustAsTarget(id: NodeId): void {
+    this.update({ suspected: without(this.state.suspected, id) })
+    this.stopMonitoringAfter(id)
+    this.env.clearTimer(`doubt ${id}`)
     this.armTargetTimeout()
   }
 

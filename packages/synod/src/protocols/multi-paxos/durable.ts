@@ -112,14 +112,21 @@ function startOverAt(state: MultiPaxosState, { last, snapshot }: CheckpointRecor
   state.compacted = last
 }
 
-/** Applies a record that was read from the journal at startup. */
+/**
+ * Applies a record that was read from the journal at startup. The journal may contain a whole earlier repair:
+ *
+ *     accepted 1   (unreadable)   repairing   accepted 2, 3   repaired   accepted 4
+ *
+ * At the unreadable part, `loseRecords` begins a repair. The records that follow rebuild the log as the earlier run
+ * did, and `repaired` ends the repair. But if `accepted 2, 3` is now unreadable too, the log differs from the one that
+ * `repaired` describes, and the member stays under repair.
+ */
 export function restore(state: MultiPaxosState, record: Durable): void {
   const repairBefore = state.repair
   if (repairBefore === undefined) return fold(state, record)
 
-  // The member is under repair. A `repaired` record says that an earlier run had completed a repair, but records may
-  // have been lost again since. To detect that, the record has a hash (`digest`) of the log as it was then. The repair
-  // ends only if the log still has that hash, and has no holes.
+  // A `repaired` record has a hash (`digest`) of the log as it was then. The repair ends only if the log still has that
+  // hash, and has no holes.
   if (record.type === 'repaired' && record.digest === digestOf(state) && hasSlotsThrough(state, record.decided))
     return fold(state, record)
 

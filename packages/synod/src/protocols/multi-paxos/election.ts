@@ -307,7 +307,16 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, promiser: 
   else leadIfElected(paxos)
 }
 
-/** Whether this part of a promise continues what has arrived from the same member so far. */
+/**
+ * Whether this part of a promise continues what has arrived from the same member so far. For example, after a part that
+ * ended at slot 20, and with nothing decided beyond that:
+ *
+ *     from   through   Useful?
+ *     21     30        Yes, it is the next part.
+ *     31     40        No, it leaves a gap.
+ *     21     20        Only to a candidate. It is empty, and says that the next part is on its way.
+ *     11     10        No, it announces a part that has already arrived.
+ */
 function isUsefulPart({ state }: MultiPaxosContext, message: Promise, promiser: NodeId): boolean {
   const received = state.promises[promiser]
   if (received?.complete === true) return false
@@ -316,9 +325,8 @@ function isUsefulPart({ state }: MultiPaxosContext, message: Promise, promiser: 
   const reported = Math.max(received?.through ?? 0, state.decided)
   if (message.from > reported + 1) return false
 
-  // A large part may take longer than an election timeout to arrive. Meanwhile its sender sends empty parts, which end
-  // just before they begin, and whose only purpose is to restart the candidate's timer. An empty part is therefore of
-  // no use to a leader, or once the large part has arrived.
+  // A large part may take longer than an election timeout to arrive. Meanwhile its sender sends empty parts, whose only
+  // purpose is to restart the candidate's timer.
   const isEmpty = message.through === message.from - 1
   if (!isEmpty) return true
   return state.role !== 'leader' && message.from > (received?.through ?? 0)

@@ -293,6 +293,9 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
  * Whether a follower counts toward the quorum for the value that the leader has `accepted` in a slot. If the leader is
  * the first to decide the slot, the votes must be from its ballot or a later one. Otherwise the leader may only have
  * learned of the decision, and the same value from any ballot will do.
+ *
+ * For example, the leader of round 5 decides x, which a follower has on disk from round 3. That follower counts only if
+ * some member had decided the slot before.
  */
 function countsAsHolder(node: MultiPaxosNode, slot: Index, accepted: Accepted, isFirstDecision: boolean): boolean {
   const { durable, state } = node
@@ -309,7 +312,8 @@ function countsAsHolder(node: MultiPaxosNode, slot: Index, accepted: Accepted, i
  * A new leader has the durable promises of a quorum of every electorate that its undecided slots may need.
  *
  * A promise reports the values that its sender has accepted, but omits the slots that the sender has decided. So the
- * leader must also have decided those slots itself, or it could propose other values in them.
+ * leader must also have decided those slots itself, or it could propose other values in them. For example, if b has
+ * decided slot 7 when it promises, a candidate that counts b's promise must decide slot 7 before it leads.
  */
 export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { assert } from '../../core/index.ts'
 import { randomWorld } from '../../lab/log-engine/suite/random-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
-import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 import { isIrrelevant, MultiPaxos, type Message, type MultiPaxosEnvironment, type MultiPaxosOptions } from './index.ts'
 
 // Goal: a message for which `isIrrelevant` is true really has no effect, also with the snapshots, transfers and
@@ -61,32 +60,4 @@ test('in random runs, an irrelevant message has no effect and stays irrelevant',
   // The checks prove something only if the runs have produced irrelevant messages.
   const types = ['promise', 'accepted', 'support', 'refused', 'handOver', 'chosen', 'installSnapshot']
   expect([...found]).toEqual(expect.arrayContaining(types))
-})
-
-// A leader that hands over to a successor sends `handOver`, and waits for a response. An irrelevant message from the
-// successor must not make the leader send it again.
-test('an acceptance of an earlier ballot does not hurry a hand-over', () => {
-  // The test plays the peers of member a, which is first elected with b's promise.
-  const member = new OneMember()
-  const earlier = member.campaign()
-  member.promise('b')
-  member.accepted('b', [1])
-
-  // c deposes a in round 2, and proposes a command in slot 2. Once c's lease has ended, a is elected again.
-  const roundOfC = 2
-  const lastDecidedSlot = 1
-  member.accept('c', roundOfC, { 2: commandOf('x', roundOfC) }, lastDecidedSlot)
-  member.timeout('lease')
-  member.campaign()
-  member.promise('b')
-  // b accepts c's command and the new no-op, and then reports that it has decided both.
-  member.accepted('b', [2, 3])
-  const { promised: ballot, round, decided } = member.state
-  member.receive('b', { type: 'accepted', ballot, slots: [], decided, round })
-
-  expect(member.paxos.transfer('b')).toBe(true)
-  expect(member.take('handOver')).toHaveLength(1)
-
-  member.receive('b', { type: 'accepted', ballot: earlier, slots: [1], decided: 0, round: 0 })
-  expect(member.take('handOver')).toEqual([])
 })

@@ -57,7 +57,8 @@ test('replaying the end of a repair compacts the log up to the snapshot', () => 
   expect(state.compacted).toBe(3)
 })
 
-// A member lost its snapshot at slot 5, and was repaired with a peer's older one. Its discarded log is still readable.
+// A member lost its snapshot at slot 5, and so discarded its log. A peer repaired it with an older snapshot, at slot 2,
+// and the slots 3 to 6. The journal now has the records of both logs, and a restart must end up with the second.
 test('a log that was rebuilt after the loss of its snapshot is restored without the discarded one', () => {
   const beforeLoss = [emptyHead, acceptedIn(1, 2, 3, 4, 5, 6), snapshotAt(5)]
   const sinceLoss = [{ ...emptyHead, repair: repairThrough6 }, snapshotAt(2), acceptedIn(3, 4, 5, 6)]
@@ -73,7 +74,8 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
   expect(state).toMatchObject({ repair: undefined, snapshot: { index: 2 }, compacted: 2, claimed: 6 })
 })
 
-// A segment's head says how long the discarded log was. That must survive the loss of a record before the head.
+// A member under repair has discarded a log of six slots, and only its segment's head still says so. An unreadable
+// record before that head begins a new repair, which must cover those six slots too.
 test('a segment head restores the length of a discarded log', () => {
   const state = initialState()
 
@@ -98,8 +100,8 @@ test('the decided slot in a segment head is ignored, because its values may not 
 })
 
 // Slot 9 adds the voter d. A power failure tore off the record that slot 9 is decided, but left a segment head that
-// lists the new membership. The member must not report that membership while it reads its journal. It goes back to the
-// old one when it starts, and d would then look removed.
+// lists the new membership. So the started member uses the old membership. If it had reported the new one while it read
+// its journal, its host would conclude that d had been removed.
 test('a member uses the same membership before and after it starts', () => {
   // `OneMember` starts at once, so only its environment is borrowed, for an engine that has not started.
   const { paxos, options } = new OneMember()

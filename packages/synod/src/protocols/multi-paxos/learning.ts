@@ -71,8 +71,11 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
 
 /**
  * Updates `state.activeMembership`, the membership that this member shows to its host. Called after any event that may
- * have changed it. The active membership changes twice for a change of voters: when the change is decided, which gives
- * it a new `index`, and when the old voters are no longer needed, which makes it `settled`.
+ * have changed it. A change of voters in slot 10 goes through these steps, if `alpha` is 4:
+ *
+ * - Slot 10 is decided. The active membership gets the `index` 10, and has both the old and the new voters.
+ * - `stable` reaches 13, the last slot of the old voters. The active membership drops them, and is `settled`.
+ * - `stable` reaches 18, the last no-op that follows the change. `isChanging` becomes false.
  */
 export function refreshMembership(paxos: MultiPaxosContext): void {
   const { state, options } = paxos
@@ -89,7 +92,7 @@ export function refreshMembership(paxos: MultiPaxosContext): void {
 
 /**
  * Whether a membership change is in progress. The leader follows a change with no-ops, up to the slot `noOpsThrough`.
- * The old voters are needed until a quorum of the new voters has decided those. Always false during a repair.
+ * The change is over once a quorum of the new voters has decided those. Always false during a repair.
  */
 export function isChanging({ state, options }: MultiPaxosContext): boolean {
   return state.repair === undefined && state.stable < noOpsThrough(state, options.alpha)

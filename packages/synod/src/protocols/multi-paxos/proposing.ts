@@ -24,18 +24,23 @@ import type { Progress } from './state.ts'
 // The leader's side of phase 2. The leader proposes values, sends those again that seem lost, counts the acceptances,
 // and announces what is decided.
 //
-// - A slot is _open_ from its proposal until it is decided. At most `options.alpha` slots are open at a time.
-// - A slot's _electorate_ is the set of voters whose majority chooses its value.
-// - An _adopted_ value is one that phase 1 found, and that this leader must propose again.
-// - A value's `term` is the number of the ballot (`ballot.round`) in which it was first proposed, or 0 for a no-op that
-//   only fills a slot.
-// - After the adopted values, a leader proposes a no-op of its own term. `state.termStart` is the slot of that no-op,
-//   or 0 until it is proposed. Clients' commands come after it.
-// - Every other `round` in this file numbers the heartbeats. The leader sends `state.round`, and responses echo it.
-// - `state.open` has an entry for each open slot. Its `accepted` lists the members that have accepted the value, and
-//   its `sent` is the round in which the value was last sent.
-// - `state.progress` has what the leader knows about each member. Its `accepted` is the highest slot that the member
-//   has accepted, and its `round` is the latest one that the member has echoed.
+// A new leader fills the log in this order. Here it had decided slot 4, and phase 1 found values in slots 5 and 7:
+//
+//   slot    5         6       7         8                           9, 10, ...
+//   value   adopted   no-op   adopted   no-op that starts its term  clients' commands
+//
+// An _adopted_ value is one that phase 1 found, and that this leader must propose again. `state.termStart` is 8 here,
+// and was 0 until that slot was proposed. A value's `term` is the `ballot.round` in which it was first proposed, or 0
+// for a no-op that only fills a slot, like the one in slot 6.
+//
+// A slot is _open_ from its proposal until it is decided, and at most `options.alpha` slots are open at a time. Its
+// value is chosen by a majority of its _electorate_, the voters for that slot. The leader keeps two tables:
+//
+// - `state.open[slot]` has the members that have `accepted` the value, and the round in which it was last `sent`.
+// - `state.progress[member]` has the highest slot that the member has `accepted`, and the last `round` that it echoed.
+//
+// These rounds number the heartbeats, and have nothing to do with ballots. Each request carries `state.round`, and its
+// response echoes that number.
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10
@@ -259,7 +264,16 @@ function beginHeartbeatRound(paxos: MultiPaxosContext): void {
   env.setTimer('heartbeat', options.heartbeatInterval, options.heartbeatInterval)
 }
 
-/** Sends a heartbeat to all members, and sends values again that seem to be lost. */
+/**
+ * Sends a heartbeat to all members, and sends values again that seem to be lost. Take a value that is sent in round 7,
+ * and that a follower does not acknowledge:
+ *
+ * - At heartbeats 8 and 9, `lateSlots` compares 7 with the round of the heartbeat before. So the value is late at 9.
+ * - If the follower has responded to heartbeat 8 by then, the value was lost, and is sent again.
+ * - If not, the follower may still be writing the value to its disk (`mayBeSyncing`), and heartbeat 10 looks again.
+ *
+ * This handles idle links. On a link that is busy with other values, `resendSkipped` recovers the lost ones.
+ */
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
   assert(state.role === 'leader', 'only a leader sends heartbeats')
@@ -340,7 +354,7 @@ function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[])
 
 /**
  * Recovers lost values on a busy link, where `sendHeartbeats` resends nothing. A link delivers values in order. So if
- * the member has accepted one slot but not an earlier one, the earlier value was lost.
+ * the member has accepted slots 5 and 7, the value for slot 6 was lost.
  */
 function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
   const { state, env } = paxos

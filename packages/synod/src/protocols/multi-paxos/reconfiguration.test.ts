@@ -42,29 +42,35 @@ test('a membership change builds on the one that has just been decided', () => {
   ])
 })
 
+// Slot 2 removes c. With an `alpha` of 2, slot 3 is the last one that needs the old voters.
+const noOpOfNewLeader = { term: 1 }
+const removalOfC = { term: 1, membership: simpleMembership(['a', 'b']) }
+const fillingNoOp = { term: 0 }
+
 // The old voters are released once a quorum of the new ones reports that it has decided every slot that needs them.
 // Such a report must survive a power failure, although a follower would not otherwise write anything for a heartbeat.
 test('during a membership change, a follower reports a decision only once it is durable', () => {
   const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
-  // Slot 2 removes c, so slot 3 is the last one that needs the old voters.
-  member.accept('b', 1, { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) } }, 0)
-  member.accept('b', 1, { 3: { term: 0 } }, 2)
+  member.accept('b', 1, { 1: noOpOfNewLeader, 2: removalOfC }, 0)
+  member.accept('b', 1, { 3: fillingNoOp }, 2)
   member.take('accepted') // Discards the responses so far.
 
-  // From now on, the disk waits for `sync()`.
+  // From now on, the disk waits for `sync()`. A heartbeat announces that slot 3 is decided.
   member.quick = false
   member.accept('b', 1, {}, 3)
   expect(member.take('accepted')).toEqual([])
 
   member.sync()
   expect(member.take('accepted')).toMatchObject([{ decided: 3 }])
+  // `claimed` is the last decided slot according to the journal.
   expect(member.state).toMatchObject({ decided: 3, claimed: 3 })
 })
 
-// A member under repair has its decisions only in memory, so they must not count toward releasing the old voters.
+// A member that has lost journal records is under repair. It has its decisions only in memory, so they must not count
+// toward releasing the old voters.
 test('a member under repair does not report its decisions', () => {
   const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
-  const proposals = { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) }, 3: { term: 0 } }
+  const proposals = { 1: noOpOfNewLeader, 2: removalOfC, 3: fillingNoOp }
   member.accept('b', 1, proposals, 0)
   const unreadableRecords = 1
   member.restart(unreadableRecords)

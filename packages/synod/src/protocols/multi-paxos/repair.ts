@@ -84,8 +84,9 @@ export function beginRepair(paxos: MultiPaxosContext): void {
  * - Every member that was ever mentioned, at slot 0.
  * - The members of the latest membership, at its own slot.
  *
- * `awaitedPeers` disregards a list once a peer's report begins with a later membership. So the repair first asks
- * everyone, but then stops waiting for former members, unless the reports still name them.
+ * For example, d was removed from a, b, c and d in slot 20. The lists are then "a b c d" at slot 0, and "a b c" at slot
+ * 20, so d is asked too. Once a peer's report begins with the membership of slot 20, `awaitedPeers` disregards the
+ * older list. The repair then stops waiting for d, unless another member's report still names it.
  */
 function membersInRecords({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
   const recorded = repair.members.flatMap(({ members }) => members)
@@ -196,6 +197,9 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
  * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be only a limited
  * number of rounds ahead of what a quorum knows, and `skippedRounds` is well above that limit. This member has already
  * adopted the quorum's highest promise, so adding `skippedRounds` gives a round beyond every forgotten promise.
+ *
+ * For example, the quorum's highest promise is in round 7. With a limit of 100, no candidate was beyond round 107, and
+ * `repair.round` becomes 1,007.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   const { state } = paxos

@@ -2,10 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { ballotOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 import { skippedRounds } from './ballot.ts'
 
-// A member that has lost its promise may demand that the cluster skip `skippedRounds` rounds, to get past any round
-// that it may have promised. That is safe only if no candidate can be far ahead of what a quorum has on disk. So before
-// a candidate makes a large step, it must _canvass_ for that round: it asks a quorum for their support, and each
-// supporter first stores the round before it.
+// A member that has lost its promise may demand that the cluster skip `skippedRounds` (1,000) rounds, to get past any
+// round that it may have promised. That is safe only if no candidate can be far ahead of what a quorum has on disk.
+//
+// So a candidate may step from round 1 to round 1,001 only after a _canvass_ for that round. It asks a quorum for their
+// `support`, and each supporter first stores round 1,000. Only then does the candidate send `prepare`.
 //
 // The tests play the peers of member a. `take(type)` removes and returns the messages that a has sent.
 

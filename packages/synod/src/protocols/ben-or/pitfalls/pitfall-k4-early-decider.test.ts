@@ -22,10 +22,13 @@ describe('with two Byzantine nodes', () => {
     const proposers = world.ids.filter((id) => hasInput || id !== 'p2')
     for (const id of proposers) world.ask(id, (benOr) => benOr.propose(1))
 
+    // p2 gets no reports, so it is the only node that sends no proposal.
     world.deliverAll(({ to, message }) => to !== 'p2' && message.type === 'report')
+    // p1, p10 and p11 get the proposals, and decide. Their three announcements make p2 decide.
     world.deliverAll(({ to, message }) => ['p1', ...faulty].includes(to) && message.type === 'proposal')
     world.deliverAll(({ to, message }) => to === 'p2' && message.type === 'decided')
 
+    // The faulty nodes fall silent. Without p2's proposal, the others can get only eight.
     for (const id of faulty) world.crash(id)
     for (const envelope of world.underWay.filter(({ from }) => faulty.includes(from))) world.lose(envelope)
     return world

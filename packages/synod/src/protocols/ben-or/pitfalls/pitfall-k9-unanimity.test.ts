@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { choose, seeded } from '../../../core/index.ts'
-import { benOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
+import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 
 // Goal: if all honest nodes start with the same value, they decide in round 1 under any schedule and any tolerated
 // faults. Method: random delivery order, with two crashes or one Byzantine node.
@@ -10,15 +10,21 @@ import { benOrWorld } from '../../../lab/ben-or/ben-or-world.ts'
 
 const seeds = Array.from({ length: 20 }, (_, i) => i)
 
+/** Delivers one of the messages in flight, chosen at random. */
+function deliverAny(world: BenOrWorld, stream: ReturnType<typeof seeded>): void {
+  const envelope = world.underWay[choose(stream, world.underWay.length)]
+  if (envelope !== undefined) world.deliver(envelope)
+}
+
 test.each(seeds)('unanimous nodes decide in round 1 despite two crashes (seed %i)', (seed) => {
   const value = seed % 2 === 0 ? 0 : 1
   const world = benOrWorld(5, { f: 2 })
   const stream = seeded(seed)
   for (const id of world.ids) world.ask(id, (benOr) => benOr.propose(value))
 
-  for (let inFlight = world.underWay.length; inFlight > 0; inFlight = world.underWay.length) {
-    const envelope = world.underWay[choose(stream, inFlight)]
-    if (envelope !== undefined) world.deliver(envelope)
+  while (world.underWay.length > 0) {
+    const inFlight = world.underWay.length
+    deliverAny(world, stream)
     // Two nodes crash part way through, as the number of messages in flight passes these arbitrary values.
     if (inFlight === 20) world.crash('p5')
     if (inFlight === 15) world.crash('p4')
@@ -42,10 +48,7 @@ test.each(seeds)('unanimous nodes decide in round 1 despite one Byzantine node (
       world.ask(id, (benOr) => benOr.receive({ type, round: 1, value }, byzantine))
     }
 
-  for (let inFlight = world.underWay.length; inFlight > 0; inFlight = world.underWay.length) {
-    const envelope = world.underWay[choose(stream, inFlight)]
-    if (envelope !== undefined) world.deliver(envelope)
-  }
+  while (world.underWay.length > 0) deliverAny(world, stream)
 
   const decided = world.decided.filter(({ id }) => id !== byzantine)
   expect(decided).toHaveLength(5)
