@@ -5,7 +5,7 @@ import { memberTimeouts, type Member } from '../member/index.ts'
 import { startTimeout, withResolvers } from '../platform/index.ts'
 import { AddedMemberKeys } from './added-member-keys.ts'
 import { Ed25519Signatures, nativeDigest } from './signatures.ts'
-import { startMember, type RunningMember, type StartMemberOptions } from './start-member.ts'
+import { startMember, type OpeningMember, type RunningMember, type StartMemberOptions } from './start-member.ts'
 import type { Identity } from './transport/context.ts'
 
 /** A member's private key, and the public keys that it knows before it has read the membership. */
@@ -69,8 +69,6 @@ export interface LaunchedMember<Assembled> extends RunningMember {
 export async function launchMember<Assembled extends WithMember>(
   options: LaunchOptions<Assembled>,
 ): Promise<LaunchedMember<Assembled>> {
-  const { electionTimeout } = options
-
   // The identity and the member are created inside the callback `open`. This promise carries them out of it.
   const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const halted = withResolvers<'halted'>()
@@ -83,36 +81,7 @@ export async function launchMember<Assembled extends WithMember>(
     },
     // Discard a peer's traffic statistics once it has left the cluster.
     forgetsFormerPeers: true,
-    open: async (ports, enter) => {
-      const identity = await options.identify(ports)
-      const keys = options.keys(identity)
-
-      // Signatures of members that were added later are verified with the keys in their contacts. A contact is the text
-      // in which a member publishes its addresses and its key. A member that has just joined has no membership yet, so
-      // it also uses the contacts that it was given when it joined (`introducers`).
-      // `member` is declared below. It exists by the time the first signature is verified.
-      const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
-
-      // The random ID is used only if the directory is new.
-      const diskId = randomBytes(16).toString('hex')
-      const parts = {
-        ports,
-        settings: { ...identity, diskId, ...memberTimeouts(electionTimeout) },
-        ...(keys !== undefined && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }),
-      }
-
-      const assembled = await options.assemble(parts, enter)
-      const member: WithMember['member'] = assembled.member
-      created.resolve({ identity, assembled })
-
-      // The transport introduces this member to its peers with the identity that is stored in the directory.
-      // `startMember` contacts no peer until this promise has resolved, so `check` comes first.
-      const transportIdentity = readDirectory(member).then((storedIdentity) => {
-        options.check?.(identity, member.status.membership)
-        return storedIdentity
-      })
-      return { host: member, identity: transportIdentity }
-    },
+    open: (ports, enter) => openMember(options, ports, enter, created.resolve),
   })
   const { identity, assembled } = await created.promise
 
@@ -140,6 +109,39 @@ export async function launchMember<Assembled extends WithMember>(
   }
 
   return { ...running, identity, assembled, handOver, saveAndClose }
+}
+
+/** Builds the member with the callbacks in `options`, passes it to `onCreated`, and starts to read its directory. */
+async function openMember<Assembled extends WithMember>(
+  options: LaunchOptions<Assembled>,
+  ports: Ports,
+  enter: RunningMember['enter'],
+  onCreated: (created: Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>) => void,
+): Promise<OpeningMember> {
+  const identity = await options.identify(ports)
+  const keys = options.keys(identity)
+
+  // A contact is the text in which a member publishes its addresses and its key. A member that has just joined has no
+  // membership yet, so it also uses the contacts that it was given when it joined (`introducers`).
+  // `member` is declared below. It exists by the time the first signature is verified.
+  const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
+
+  // The random ID is used only if the directory is new.
+  const diskId = randomBytes(16).toString('hex')
+  const settings = { ...identity, diskId, ...memberTimeouts(options.electionTimeout) }
+  const cryptography = keys && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }
+
+  const assembled = await options.assemble({ ports, settings, ...cryptography }, enter)
+  const member: WithMember['member'] = assembled.member
+  onCreated({ identity, assembled })
+
+  // The transport introduces this member to its peers with the identity that is stored in the directory. `startMember`
+  // contacts no peer until this promise has resolved, so `check` comes first.
+  const transportIdentity = readDirectory(member).then((storedIdentity) => {
+    options.check?.(identity, member.status.membership)
+    return storedIdentity
+  })
+  return { host: member, identity: transportIdentity }
 }
 
 /**

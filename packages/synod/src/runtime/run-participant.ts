@@ -1,4 +1,4 @@
-import type { NodeId, Protocol } from '../core/index.ts'
+import { present, type NodeId, type Protocol, type TimerName } from '../core/index.ts'
 import { joinerTickInterval, type Joiners } from '../participant/index.ts'
 import { startInterval, startTimeout, withResolvers } from '../platform/index.ts'
 import { HashSearch } from './hash-search.ts'
@@ -60,18 +60,17 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   const certificates = certificatesIn(options)
   const credentials = certificates && new OwnCredentials(certificates, guardedLog, node)
 
-  // The protocol needs `search`, and `search` must call into the protocol when it finds a proof of work. To break that
-  // cycle, `search` refers to two variables that are assigned during the start, before it begins to run.
-  /** The participant, once it has been created. */
-  let opened: OpeningParticipant<P, Message, Durable> | undefined
-  /** Runs a call into the participant. An exception halts the participant, and after a halt the call is dropped. */
-  let enter: (call: () => void) => void = nothing
-  const search = new HashSearch({ found: (timer) => enter(() => opened?.host.timeout(timer)), hashRate })
+  // A miner's protocol needs `search`, so that is created first. It finds nothing before `search.begin()` below, and by
+  // then `onProofFound` leads to the protocol.
+  let onProofFound: (timer: TimerName) => void = nothing
+  const search = new HashSearch({ found: (timer) => onProofFound(timer), hashRate })
 
   // `close` waits for this. It resolves when the records are durable, the participant halts, or the time is up.
   const readyToClose = withResolvers<void>()
 
   try {
+    // `startMember` locks the directory, and then calls `open` with the clock, the disk and the network (the ports).
+    let opened: OpeningParticipant<P, Message, Durable> | undefined
     const running = await startMember({
       directory: data,
       listen: group.listen,
@@ -89,16 +88,20 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
       },
     })
 
-    enter = (call) => running.enter(call)
+    const { host: participant, joiners } = present(opened, 'a participant that runs has been opened')
+
+    // Every call into the participant goes through `running.enter`. If the call throws, the participant halts, and
+    // later calls are dropped.
+    onProofFound = (timer) => running.enter(() => participant.timeout(timer))
     search.begin()
     credentials?.watch()
-    const ticker = opened?.joiners && watchJoiners(opened.joiners, running)
+    const ticker = joiners && watchJoiners(joiners, running)
 
     return {
       call: <Result>(input: (protocol: P) => Result) => {
         let result: Result | undefined
-        enter(() => {
-          result = opened?.host.call(input)
+        running.enter(() => {
+          result = participant.call(input)
         })
         return result
       },
@@ -111,7 +114,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         clearInterval(ticker)
 
         const timeout = startTimeout(() => readyToClose.resolve(), closeTimeout)
-        enter(() => opened?.host.onceDurable(() => readyToClose.resolve()))
+        running.enter(() => participant.onceDurable(() => readyToClose.resolve()))
         await readyToClose.promise
         clearTimeout(timeout)
 

@@ -59,7 +59,7 @@ export function reportOf(responses: readonly (Introduction | string)[], discover
   const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
   const agreedResponses = saidBy(witnesses, introductions)
 
-  // Which cluster each seed belongs to, by the seed's URL.
+  // Which cluster each seed belongs to. `saidBy` returns the same objects, so a response's position gives its seed.
   const clusterIdByUrl = new Map<string | undefined, string>()
   for (const response of agreedResponses) {
     const seedUrl = discovery.seeds[responses.indexOf(response)]
@@ -102,6 +102,9 @@ function newestOfEachCluster(responses: readonly Introduction[]): Introduction[]
 /**
  * Whether this cluster has been replaced by another. The sign is that it lists a voter at some URL, but the seed at
  * that URL now responds with another cluster's ID.
+ *
+ * For example, the cluster "old" had the voters a and b, and "new" was recovered from a's data. The survivor b still
+ * responds for "old", and lists a as a voter. But a responds for "new", so "old" is superseded.
  */
 function isSuperseded(
   { cluster, membership }: Introduction,

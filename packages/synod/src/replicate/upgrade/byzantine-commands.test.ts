@@ -8,7 +8,9 @@ import {
 } from '../../../test/fixtures/replicate/filtered-log.ts'
 
 // A Byzantine member must not make two releases of Synod diverge with a command that only the later one understands.
-// `log.append(proposer, ...operations)` passes one entry through the `ByzantineFilter` to a machine.
+// `log.append(proposer, ...operations)` passes one entry through the `ByzantineFilter` to a machine. A member first
+// opens a session, and then numbers its commands with `sequence`. The voters are a, b, c and d, and `votersWith` says
+// which features they have published. Only a published list of features can show that a voter lacks one.
 
 test('a Byzantine member cannot split two releases with a strict command', () => {
   const keepsLastCommand = { initial: () => 0, apply: (_: number, next: number) => next }
@@ -25,6 +27,7 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
 
   // While d lacks that feature, all members act as d does. They skip "~5", which is not JSON, and accept " -0".
   expect(log.append('b', command({ sequence: 1, text: richFive }))).toBe('skipped')
+  // The state is the last command that was applied, so -0 replaces the 7.
   log.append('b', command({ sequence: 2, text: '7' }), command({ sequence: 3, text: strictMinusZero }))
   expect(log.state).toBe(-0)
 
@@ -35,7 +38,7 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
 })
 
 // A command may have an idempotency key, or the ID of an external client. Both need cluster level 1, which the cluster
-// reaches when its upgrade is finalized.
+// reaches when its upgrade is finalized. Only the key's name and the client's ID vary in these tests.
 
 function commandWithKey(sequence: number, name: string): Uint8Array {
   return command({ sequence, key: { name, fingerprint: 0, time: 0, retention: 1 } })

@@ -1,11 +1,12 @@
-import { isError, membersOf, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../../core/index.ts'
+import { isError, Rejected, Unknown, type Failure, type Logger, type NodeId } from '../../core/index.ts'
 import { newestLevel, nextLevel, type MachineState } from '../../machine/index.ts'
 import type { Alarm } from '../alarm.ts'
 import { asRejected, type LocalMember } from '../local-member.ts'
 import { nameIn } from '../names.ts'
 import type { Signals } from '../signals.ts'
 import type { Advertisement } from './advertisement.ts'
-import { isHolding, levelSupport, mayRaise } from './level-support.ts'
+import { mayRaise } from './level-support.ts'
+import { MemberLevels } from './member-levels.ts'
 
 interface LevelRaiserParts {
   readonly member: Pick<
@@ -50,10 +51,13 @@ const unknownMemberTimeouts = 2
  * 2. A member holds the upgrade, because the operator has set `holdUpgrade` on it.
  * 3. A member is unhealthy.
  *
- * Without an obstacle, the raise is automatic. The operator can override the last two by calling `finalize`.
+ * Without an obstacle, the raise is automatic: `advance` waits until it is due, and then calls `propose`. The operator
+ * can override the last two obstacles by calling `finalize`.
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
+  private readonly levels: MemberLevels
+  /** Calls `advance`. */
   private readonly alarm: Alarm
   /** Number of calls of `finalize` in progress. */
   private finalizeCalls = 0
@@ -67,6 +71,7 @@ export class LevelRaiser {
 
   constructor(parts: LevelRaiserParts) {
     this.parts = parts
+    this.levels = new MemberLevels(parts.member)
     this.alarm = parts.member.alarm(() => this.advance())
 
     const { signals } = parts
@@ -94,36 +99,12 @@ export class LevelRaiser {
   /** The level to propose next. It equals the current one, or is lower, if some member supports no higher level. */
   private get target(): number {
     // A member that has never started does not lower the target. `updateDueTime` gives it a moment to start.
-    const supported = this.members.map((id) => this.levelOf(id) ?? newestLevel)
-    return nextLevel(this.parts.machine.level, Math.min(newestLevel, ...supported))
-  }
-
-  /** The members of both the newest and the committed membership, since a change may still be in flight. */
-  private get members(): NodeId[] {
-    const { membership, committedMembership } = this.parts.member.status
-    return [...new Set([...membersOf(membership), ...membersOf(committedMembership)])]
-  }
-
-  /**
-   * The highest level that the member supports, or undefined if it has never started. A member publishes that level in
-   * the membership. If the newest and the committed membership differ, the lower level counts.
-   */
-  private levelOf(id: NodeId): number | undefined {
-    const { member } = this.parts
-    if (id === member.self) return newestLevel
-
-    // The handshake of a live connection is more recent than the membership. If the handshake is that of the earliest
-    // builds, which know no levels, the member has gone back to such a build, whatever it has published before.
-    if (member.greetedAsEarliest(id)) return 0
-
-    const { membership, committedMembership } = member.status
-    const levels = [membership, committedMembership].flatMap((known) => levelSupport.of(known, id) ?? [])
-    return levels.length === 0 ? undefined : Math.min(...levels)
+    return nextLevel(this.parts.machine.level, this.levels.commonLevel)
   }
 
   /** Describes obstacle 1, members with an earlier release, if there are any. */
   private get releaseObstacle(): string | undefined {
-    const outdated = this.members.filter((id) => (this.levelOf(id) ?? newestLevel) < newestLevel)
+    const { outdated } = this.levels
     if (outdated.length === 0) return undefined
     return `an earlier release still runs on ${names(outdated)}: upgrade Synod there`
   }
@@ -131,11 +112,8 @@ export class LevelRaiser {
   /** Describes obstacle 2 or 3, members that hold the upgrade or are unhealthy, if there are any. */
   private get holdOrHealthObstacle(): string | undefined {
     const { machine, member, holdUpgrade } = this.parts
-    const { membership, committedMembership } = member.status
 
-    const holders = new Set(
-      this.members.filter((id) => isHolding(membership, id) || isHolding(committedMembership, id)),
-    )
+    const holders = new Set(this.levels.holders)
     if (holdUpgrade) holders.add(member.self)
     if (holders.size > 0)
       return `\`holdUpgrade\` is set on ${names([...holders])}: call \`finalizeUpgrade()\`, or run \`synod replicate finalize\``
@@ -169,8 +147,7 @@ export class LevelRaiser {
     }
 
     this.possibleSince ??= member.now()
-    const hasUnknown = this.members.some((id) => levelSupport.of(committedMembership, id) === undefined)
-    return this.possibleSince + (hasUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
+    return this.possibleSince + (this.levels.hasUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
   }
 
   private async propose(): Promise<void> {

@@ -12,6 +12,13 @@
  * - `reservedKinds` has a made-up kind for each level. A member consents to a level by advertising that kind for
  *   `reservedVersion`.
  *
+ * For example, suppose that a member supports level 2:
+ *
+ *   Its situation                  It advertises the kinds for   So it consents to
+ *   all peers support level 2      levels 1 and 2                level 2
+ *   a peer supports only level 1   level 1                       level 1
+ *   `holdUpgrade` is set           no level                      no raise
+ *
  * @module
  */
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'

@@ -16,9 +16,14 @@ export interface DirectoryLock {
  * - An exclusive open of `.lock`, on macOS, the BSDs and Windows. It is used if SQLite is missing.
  * - An flock on the file `.lock-owner`, on Linux, if the `flock` program is installed.
  *
- * Two processes must exclude each other even if they use different substitutes. An exclusive open conflicts with
- * SQLite's lock, so those two need nothing more. But an flock does not conflict with SQLite's lock. On Linux, a process
- * therefore takes both locks if it can. If it can take only the flock, it also makes `.lock` unusable for SQLite.
+ * Two processes must exclude each other even if they have different substitutes. An exclusive open conflicts with
+ * SQLite's lock, but an flock does not. So a process does this:
+ *
+ *   It has             On `.lock-owner`   On `.lock`
+ *   SQLite and flock   flock              SQLite's lock
+ *   only SQLite        nothing            SQLite's lock
+ *   only flock         flock              writes `flockNotice`, which makes the file unusable for SQLite
+ *   neither            nothing            an exclusive open, or fails if the system has none
  *
  * A file with a process ID would not do as a lock: it cannot tell a dead owner from a reused ID, and two processes
  * could both take over a stale file. The kernel's locks end with their process, and work between containers that share

@@ -5,6 +5,7 @@ import { unusableDirectory } from './create-directory.ts'
 import { DirectoryQueue } from './directory-queue.ts'
 import { diskError } from './disk-error.ts'
 import { OpenFile } from './open-file.ts'
+import { OpenFiles } from './open-files.ts'
 import { isSyncUnsupported, openForSync } from './sync-directory.ts'
 import { fillWithZeros } from './zero-fill.ts'
 
@@ -17,8 +18,8 @@ export type Enter = (call: () => void) => void
 /** A new file's name has this prefix until the file is filled with zeros. */
 const fillingPrefix = '.filling-'
 
-/** How many files are kept open. A snapshot may have hundreds of files, and client connections need descriptors too. */
-const openFilesMax = 32
+/** The callback of an operation that has no result. */
+type Done = (error: DiskError | undefined) => void
 
 /** How often a rename is retried on Windows. */
 const replaceRetries = 100
@@ -30,19 +31,15 @@ const replaceRetryMs = 20
  * such as the lock file, are not the member's, and are hidden from it.
  *
  * `write` is synchronous, because it only copies into the page cache. Every other operation may wait for the device, so
- * it is asynchronous, and has up to three layers:
- *
- * - `begin` counts the operation as in flight, so that `close` can wait for it.
- * - `directoryQueue` makes an operation on the directory itself (a rename, removal or sync) wait for the previous one.
- * - `complete` ends the operation, and runs the caller's callback.
+ * it is asynchronous, and goes through `run`. Operations on the directory itself (renames, removals and syncs) go
+ * through `runInOrder` instead, which also makes each wait for the previous one.
  */
 export class NodeDisk implements Disk {
   readonly directory: string
   private readonly enter: Enter
   /** Whether a sync that is likely to be quick may run on the main thread. */
   private readonly mayBlock: () => boolean
-  /** The open files by name, in the order in which they were added. */
-  private readonly openFiles = new Map<string, OpenFile>()
+  private readonly openFiles = new OpenFiles()
   private readonly directoryQueue = new DirectoryQueue()
   /** Kept open for syncing the directory. Undefined on Windows, which cannot sync one. */
   private readonly directoryDescriptor: number | undefined
@@ -70,35 +67,32 @@ export class NodeDisk implements Disk {
   }
 
   list(done: (outcome: readonly string[] | DiskError) => void): void {
-    this.begin(() => {
+    this.run(done, (finish) => {
       fs.readdir(this.directory, (error, names) => {
-        this.complete(() => done(error ? diskError(error, 'list', this.directory) : visibleNames(names)))
+        finish(error ? diskError(error, 'list', this.directory) : visibleNames(names))
       })
     })
   }
 
   size(name: string, done: (outcome: number | DiskError) => void): void {
     const path = this.pathOf(name)
-    this.begin(() => {
-      fs.stat(path, (error, stats) => {
-        this.complete(() => done(error ? diskError(error, 'stat', path) : stats.size))
-      })
+    this.run(done, (finish) => {
+      fs.stat(path, (error, stats) => finish(error ? diskError(error, 'stat', path) : stats.size))
     })
   }
 
   read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
-    this.begin(() => {
+    this.run(done, (finish) => {
       const file = this.open(name, 'must exist')
-      if (file instanceof DiskError) this.completeLater(() => done(file))
-      else file.read(offset, length, (outcome) => this.complete(() => done(outcome)))
+      if (file instanceof DiskError) setImmediate(() => finish(file))
+      else file.read(offset, length, finish)
     })
   }
 
   /** Creates a file of `size` zeros. It is filled under a temporary name, so `name` never refers to a partial file. */
-  allocate(name: string, size: number, done: (error: DiskError | undefined) => void): void {
+  allocate(name: string, size: number, done: Done): void {
     const temporaryPath = join(this.directory, fillingPrefix + name)
-    this.begin(() => {
-      const finish = (error: DiskError | undefined): void => this.complete(() => done(error))
+    this.run(done, (finish) => {
       fillWithZeros(temporaryPath, size, (outcome) => {
         // A number is the descriptor of the filled file.
         if (typeof outcome === 'number') {
@@ -112,23 +106,20 @@ export class NodeDisk implements Disk {
     })
   }
 
-  /**
-   * Renames a filled file to `name`, and keeps it open. If that replaces a file that was open, the old one is closed.
-   */
-  private giveFinalName(file: OpenFile, name: string, done: (error: DiskError | undefined) => void): void {
+  /** Renames a filled file to `name`, and keeps it open. */
+  private giveFinalName(file: OpenFile, name: string, done: Done): void {
     const temporaryPath = file.path
-    this.directoryQueue.add((startNext) => {
+    this.enqueue(done, (finish) => {
       this.renameWithRetries(temporaryPath, name, (error) => {
         if (error) {
           file.close()
-        } else {
-          this.closeFile(name)
-          file.path = this.pathOf(name)
-          this.openFiles.set(name, file)
+          finish(diskError(error, 'rename', temporaryPath))
+          return
         }
 
-        startNext()
-        done(error ? diskError(error, 'rename', temporaryPath) : undefined)
+        file.path = this.pathOf(name)
+        this.openFiles.add(name, file)
+        finish(undefined)
       })
     })
   }
@@ -138,53 +129,44 @@ export class NodeDisk implements Disk {
     return file instanceof DiskError ? file : file.write(offset, bytes)
   }
 
-  sync(name: string, done: (error: DiskError | undefined) => void): void {
-    this.begin(() => {
+  sync(name: string, done: Done): void {
+    this.run(done, (finish) => {
       const file = this.open(name, 'must exist')
-      if (file instanceof DiskError) this.completeLater(() => done(file))
-      else file.sync((error) => this.complete(() => done(error)), this.mayBlock())
+      if (file instanceof DiskError) setImmediate(() => finish(file))
+      else file.sync(finish, this.mayBlock())
     })
   }
 
-  rename(from: string, to: string, done: (error: DiskError | undefined) => void): void {
+  rename(from: string, to: string, done: Done): void {
     const path = this.pathOf(from)
-    this.begin(() => {
-      this.directoryQueue.add((startNext) => {
-        this.renameWithRetries(path, to, (error) => {
-          if (!error) this.trackRename(from, to)
-          startNext()
-          this.complete(() => done(error ? diskError(error, 'rename', path) : undefined))
-        })
+    this.runInOrder(done, (finish) => {
+      this.renameWithRetries(path, to, (error) => {
+        if (!error) this.openFiles.renamed(from, to, this.pathOf(to))
+        finish(error ? diskError(error, 'rename', path) : undefined)
       })
     })
   }
 
-  remove(name: string, done: (error: DiskError | undefined) => void): void {
+  remove(name: string, done: Done): void {
     const path = this.pathOf(name)
-    this.begin(() => {
-      this.directoryQueue.add((startNext) => {
-        fs.unlink(path, (error) => {
-          if (!error) this.closeFile(name)
-          startNext()
-          this.complete(() => done(error ? diskError(error, 'remove', path) : undefined))
-        })
+    this.runInOrder(done, (finish) => {
+      fs.unlink(path, (error) => {
+        if (!error) this.openFiles.close(name)
+        finish(error ? diskError(error, 'remove', path) : undefined)
       })
     })
   }
 
-  syncDirectory(done: (error: DiskError | undefined) => void): void {
-    this.begin(() => {
-      this.directoryQueue.add((startNext) => {
-        const synced = (error?: Error | null): void => {
-          startNext()
-          const hasFailed = error !== null && error !== undefined && !isSyncUnsupported(error)
-          this.complete(() => done(hasFailed ? diskError(error, 'sync', this.directory) : undefined))
-        }
+  syncDirectory(done: Done): void {
+    this.runInOrder(done, (finish) => {
+      const synced = (error?: Error | null): void => {
+        const hasFailed = error !== null && error !== undefined && !isSyncUnsupported(error)
+        finish(hasFailed ? diskError(error, 'sync', this.directory) : undefined)
+      }
 
-        // Windows has nothing to sync, but the callback must still come in a later tick.
-        if (this.directoryDescriptor === undefined) setImmediate(synced)
-        else fs.fsync(this.directoryDescriptor, synced)
-      })
+      // Windows has nothing to sync, but the callback must still come in a later tick.
+      if (this.directoryDescriptor === undefined) setImmediate(synced)
+      else fs.fsync(this.directoryDescriptor, synced)
     })
   }
 
@@ -195,7 +177,7 @@ export class NodeDisk implements Disk {
 
     return new Promise((done) => {
       this.whenIdle = () => {
-        for (const name of this.openFiles.keys()) this.closeFile(name)
+        this.openFiles.closeAll()
         if (this.directoryDescriptor !== undefined) fs.closeSync(this.directoryDescriptor)
         done()
       }
@@ -220,25 +202,17 @@ export class NodeDisk implements Disk {
     if (known !== undefined) return known
 
     const path = this.pathOf(name)
-    this.closeExcessFiles()
+    // If a rename is in progress, `openFiles` still has the file under its old name. Once closed, the file could not be
+    // opened again under that name.
+    if (!this.directoryQueue.isBusy) this.openFiles.closeExcess()
+
     try {
       const flags = mode === 'create if missing' ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDWR
       const file = new OpenFile(path, fs.openSync(path, flags, 0o600))
-      this.openFiles.set(name, file)
+      this.openFiles.add(name, file)
       return file
     } catch (error) {
       return diskError(error, 'open', path)
-    }
-  }
-
-  /** Closes the oldest files that have no unsynced writes or pending operations, until another one may be opened. */
-  private closeExcessFiles(): void {
-    // If a rename is in progress, `openFiles` still has the file under its old name. Once closed, the file could not be
-    // opened again under that name.
-    if (this.directoryQueue.isBusy) return
-
-    for (const [name, file] of this.openFiles) {
-      if (this.openFiles.size >= openFilesMax && file.isSafeToClose) this.closeFile(name)
     }
   }
 
@@ -252,7 +226,7 @@ export class NodeDisk implements Disk {
       return
     }
 
-    this.closeFile(name)
+    this.openFiles.close(name)
     fs.rename(path, this.pathOf(name), (error) => {
       const isInUse = ['EPERM', 'EACCES', 'EBUSY'].includes(error?.code ?? '')
       if (isInUse && retries > 0)
@@ -262,43 +236,36 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Updates `openFiles` after a rename: the file that was replaced is closed, and the renamed file gets its new name.
+   * Runs an asynchronous operation, and counts it as in flight, so that `close` can wait for it. The operation must
+   * call `finish` in a later tick, which passes its outcome to the member's callback `done`.
    */
-  private trackRename(from: string, to: string): void {
-    this.closeFile(to)
-    const file = this.openFiles.get(from)
-    if (file === undefined) return
-
-    this.openFiles.delete(from)
-    file.path = this.pathOf(to)
-    this.openFiles.set(to, file)
-  }
-
-  private closeFile(name: string): void {
-    this.openFiles.get(name)?.close()
-    this.openFiles.delete(name)
-  }
-
-  /**
-   * Starts an asynchronous operation, which must end with `complete`. It is counted only after `start` has returned: an
-   * operation that throws there never completes, so `close` must not wait for it.
-   */
-  private begin(start: () => void): void {
+  private run<Outcome>(
+    done: (outcome: Outcome) => void,
+    operation: (finish: (outcome: Outcome) => void) => void,
+  ): void {
     assert(!this.closed, 'a closed disk is not asked')
-    start()
+    operation((outcome) => {
+      this.inFlight--
+      this.enter(() => done(outcome))
+      this.notifyIfIdle()
+    })
+    // It is counted only now. An operation that has thrown above never finishes, so `close` must not wait for it.
     this.inFlight++
   }
 
-  /** Ends an operation and runs its callback. Call it only from a later tick than the one that began the operation. */
-  private complete(call: () => void): void {
-    this.inFlight--
-    this.enter(call)
-    this.notifyIfIdle()
+  /** Like `run`, for an operation on the directory itself. */
+  private runInOrder(done: Done, operation: (finish: Done) => void): void {
+    this.run(done, (finish) => this.enqueue(finish, operation))
   }
 
-  /** Like `complete`, for a result that is known immediately. */
-  private completeLater(call: () => void): void {
-    setImmediate(() => this.complete(call))
+  /** Starts `operation` once all earlier operations on the directory have finished. */
+  private enqueue(done: Done, operation: (finish: Done) => void): void {
+    this.directoryQueue.add((startNext) => {
+      operation((error) => {
+        startNext()
+        done(error)
+      })
+    })
   }
 
   private notifyIfIdle(): void {

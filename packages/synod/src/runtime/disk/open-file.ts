@@ -126,28 +126,32 @@ export class OpenFile {
     this.needsMetadataSync = false
     this.unsyncedBytes = 0
 
-    const reportResult = (error?: Error | null): void => {
-      this.syncing = false
-      if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
-
-      // The callbacks take time, so start the next sync first. That sync must run in the thread pool, or it would
-      // delay the callbacks.
-      const mayNextBlock = false
-      if (this.waitingForNextSync.length > 0) this.startSync(mayNextBlock)
-      for (const done of callbacks) done(this.syncFailure)
-      this.endOperation()
+    if (isOnMainThread) {
+      const error = this.syncOnMainThread()
+      this.quickSyncs.ended(began, loopTime())
+      // This is still within the call that requested the sync, which is too early for the callbacks.
+      setImmediate(() => this.finishSync(callbacks, error))
+      return
     }
 
     const onSyncEnded = (error?: Error | null): void => {
       this.quickSyncs.ended(began, loopTime())
-      // A sync on the main thread ends within the call that requested it, which is too early for the callbacks.
-      if (isOnMainThread) setImmediate(reportResult, error)
-      else reportResult(error)
+      this.finishSync(callbacks, error)
     }
-
-    if (isOnMainThread) onSyncEnded(this.syncOnMainThread())
-    else if (needsMetadataSync) fs.fsync(this.descriptor, onSyncEnded)
+    if (needsMetadataSync) fs.fsync(this.descriptor, onSyncEnded)
     else fs.fdatasync(this.descriptor, onSyncEnded)
+  }
+
+  private finishSync(callbacks: readonly SyncDone[], error: Error | null | undefined): void {
+    this.syncing = false
+    if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
+
+    // The callbacks take time, so start the next sync first. That sync must run in the thread pool, or it would delay
+    // the callbacks.
+    const mayBlock = false
+    if (this.waitingForNextSync.length > 0) this.startSync(mayBlock)
+    for (const done of callbacks) done(this.syncFailure)
+    this.endOperation()
   }
 
   private syncOnMainThread(): Error | undefined {

@@ -2,7 +2,12 @@ import { expect, test } from 'vitest'
 import { QuickSyncs } from './quick-syncs.ts'
 
 // Goal: the main thread waits for a disk only if it was recently quick, and no other request is likely to be delayed.
-// Method: synthetic times.
+// Method: synthetic times. `QuickSyncs` allows a sync on the main thread only if all of these hold:
+//
+// - The moving average of the syncs' durations is at most 0.75 ms. It starts at 7.5 ms, and each sync moves it a
+//   sixteenth of the way to that sync's own duration.
+// - The sync covers at most 2048 bytes.
+// - Since the last sync, at most 100 ms have passed, and the event loop was busy for at most 1 ms of them.
 
 /** An event loop that syncs a file again and again. All times are in milliseconds. */
 class Loop {
@@ -34,12 +39,12 @@ class Loop {
 test('a disk has to show that it is quick, and to show it again after one slow sync', () => {
   const loop = new Loop()
 
-  // The decision uses a moving average of the durations, which starts high and falls with each quick sync.
+  // With syncs of 0.2 ms, the average needs about 40 of them to fall from 7.5 ms to 0.75 ms.
   expect(loop.syncUntilOnMainThread()).toBeGreaterThan(30)
 
   // The main thread runs this sync, because nothing shows in advance that it will be slow.
   expect(loop.sync({ takes: 1000 })).toBe(true)
-  // The slow sync has raised the average far above its initial value, so it takes longer to fall again.
+  // The slow sync has raised the average to about 63 ms, from which it needs over 70 syncs to fall again.
   expect(loop.syncUntilOnMainThread()).toBeGreaterThan(60)
 })
 

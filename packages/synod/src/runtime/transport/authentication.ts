@@ -84,38 +84,39 @@ export class Authentication {
     const { id } = claim
     const contacts = this.contacts()
     const name = this.nameOf(id, Object.hasOwn(contacts, id) ? contacts[id] : undefined)
-    if (name === '') return this.newMemberProblem(certificate, claim, contacts)
+    if (name === '') return this.namelessMemberProblem(certificate, claim, contacts)
 
     const certifiedNames = memberNamesIn(certificate)
     return certifiedNames.includes(name) ? undefined : `${issuedTo(certifiedNames)}, but member ${id} is named ${name}`
   }
 
   /**
-   * Takes the place of `nameProblem` if the claimed ID has no known name, because its member was added recently. The
-   * certificate must then be valid for the member's host, and its names must not contradict the claim.
+   * Checks a certificate for an ID that has no known name, because its member was added recently. The ID is in this
+   * member's `contacts` only if this member has already heard of the addition.
    */
-  private newMemberProblem(
+  private namelessMemberProblem(
     certificate: X509Certificate,
-    { id, contact: claimedContact }: Claim,
+    claim: Claim,
     contacts: Readonly<Record<NodeId, string>>,
   ): string | undefined {
-    // If this member has heard of the addition, it knows the host. Otherwise it uses the one that the peer claims.
+    const { id } = claim
     const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
-    const contact = contactIn(knownContact ?? claimedContact)
-    const hosts = contact?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
-    if (!hosts.some((host) => namesHost(certificate, host)))
-      return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
 
-    // If the ID is not in the local membership, the peer must at least not claim a name that its certificate lacks.
+    // If the addition is unknown here, there is only the peer's claim. It must at least agree with the certificate.
+    if (knownContact === undefined)
+      return contactHostProblem(certificate, id, claim.contact) ?? claimedNameProblem(certificate, claim)
+
+    // Otherwise the host is known. Another member on the same host would pass that check too, hence the second one.
+    return contactHostProblem(certificate, id, knownContact) ?? this.otherMemberProblem(certificate, id, contacts)
+  }
+
+  /** The certificate must not have the name of any member other than `id`. */
+  private otherMemberProblem(
+    certificate: X509Certificate,
+    id: NodeId,
+    contacts: Readonly<Record<NodeId, string>>,
+  ): string | undefined {
     const certifiedNames = memberNamesIn(certificate)
-    if (knownContact === undefined) {
-      const claimedName = contact?.name ?? ''
-      if (claimedName === '' || certifiedNames.includes(claimedName)) return undefined
-      return `${issuedTo(certifiedNames)}, but it claims to be ${claimedName}`
-    }
-
-    // The ID is in the membership. Another member on the same host would have passed the check of the host too, so make
-    // sure that the certificate does not have another member's name.
     const isCertified = (other: NodeId): boolean => certifiedNames.includes(this.nameOf(other, contacts[other]))
     const actualId = Object.keys(contacts).find((other) => other !== id && isCertified(other))
     return actualId === undefined ? undefined : `${issuedTo(certifiedNames)}, whose ID is ${actualId}, not ${id}`
@@ -130,6 +131,21 @@ export class Authentication {
     const initial = Object.hasOwn(firstNames, id) ? firstNames[id] : undefined
     return initial ?? ''
   }
+}
+
+/** The certificate must be valid for the host of one of the contact's URLs. */
+function contactHostProblem(certificate: X509Certificate, id: NodeId, contact: string): string | undefined {
+  const hosts = contactIn(contact)?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
+  if (hosts.some((host) => namesHost(certificate, host))) return undefined
+  return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
+}
+
+/** If the peer claims a name, the certificate must have it. */
+function claimedNameProblem(certificate: X509Certificate, { contact }: Claim): string | undefined {
+  const certifiedNames = memberNamesIn(certificate)
+  const claimedName = contactIn(contact)?.name ?? ''
+  if (claimedName === '' || certifiedNames.includes(claimedName)) return undefined
+  return `${issuedTo(certifiedNames)}, but it claims to be ${claimedName}`
 }
 
 function issuedTo(memberNames: readonly string[]): string {

@@ -21,6 +21,7 @@ import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
 /** A short interval for the transport's timer, in milliseconds, so that the tests need not wait long. */
 const limits = { tick: 20 }
+/** The process ID in a greeting from Synod's first release. */
 const firstRelease = undefined
 const hello: Hello = { cluster, from: 'x', to: 'b', diskId: 'disk-x', protocol: 'raft', contact: '' }
 /** The answer to a greeting that is accepted. It names the format version. */
@@ -89,10 +90,9 @@ test('earlier releases send no process ID, and are still accepted', async () => 
 })
 
 test('a peer of the first release is refused while the cluster uses features that it lacks', async () => {
+  // The transport asks `refuseFirstRelease` about each such peer, and accepts it as long as there is no reason.
   let reason: string | undefined
-  const anyPort = 0
-  const noConfiguredAddresses = {}
-  const b = await start('b', {}, limits, anyPort, noConfiguredAddresses, { refuseFirstRelease: () => reason })
+  const b = await start('b', {}, limits, { refuseFirstRelease: () => reason })
   expect(await greetAs(firstRelease, b)).toEqual(accepted)
 
   reason = 'the cluster has users'

@@ -114,26 +114,32 @@ test('a batch never changes bytes that it has handed out', () => {
 
 test('a batch shares large constant parts, and copies the others', () => {
   // A part is shared, instead of copied, if it has at least 32 KiB, is declared constant, and is not the first of its
-  // frame. Only the three uses of `large` qualify.
-  const head = new Uint8Array(40_000).fill(1)
-  const large = new Uint8Array(40_000).fill(2)
-  const parts = [head, large, large, Uint8Array.of(3), large]
-  const whole = Buffer.concat(parts)
+  // frame. Both of these arrays are large enough, but only the three uses of `shared` meet the other conditions.
+  const copied = new Uint8Array(40_000).fill(1)
+  const shared = new Uint8Array(40_000).fill(2)
   const batch = new FrameBatch()
+
+  // In this frame, `copied` is the first part.
+  const constantParts = [copied, shared, shared, Uint8Array.of(3), shared]
+  const firstFrame = Buffer.concat(constantParts)
   const isPayloadConstant = true
-  batch.add(parts, whole.length, isPayloadConstant)
-  // In this second frame, `head` is large and is not the first part, but is not declared constant.
-  batch.add([Uint8Array.of(4), head], 1 + head.length)
-  const expected = encodeFrames([whole, Buffer.concat([Uint8Array.of(4), head])])
+  batch.add(constantParts, firstFrame.length, isPayloadConstant)
+
+  // In this frame, `copied` is not the first part, but is not declared constant.
+  const reusableParts = [Uint8Array.of(4), copied]
+  const secondFrame = Buffer.concat(reusableParts)
+  batch.add(reusableParts, secondFrame.length)
+
+  const expected = encodeFrames([firstFrame, secondFrame])
   expect(batch.length).toBe(expected.length)
 
   // `takePieces` empties the batch, and returns its bytes as a list of copied and shared arrays. Neither the caller's
   // reuse of a part nor the next frame may change them.
-  head.fill(9)
+  copied.fill(9)
   const pieces = batch.takePieces()
   batch.add([Uint8Array.of(9, 9, 9)], 3)
 
-  expect(pieces.filter((piece) => piece === large)).toHaveLength(3)
+  expect(pieces.filter((piece) => piece === shared)).toHaveLength(3)
   expect(Buffer.concat(pieces).equals(expected)).toBe(true)
   expect([...batch.gathered()]).toEqual([3, 0, 0, 0, 9, 9, 9])
 })

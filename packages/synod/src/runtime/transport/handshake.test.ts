@@ -12,7 +12,7 @@ import {
   type Greeting,
 } from './handshake.ts'
 
-// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decodeGreeting both. The
+// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decode both. The
 // decoders return undefined while more bytes are needed.
 
 const littleEndian = true

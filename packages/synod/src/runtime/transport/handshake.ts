@@ -14,24 +14,26 @@ import {
 /*
  * The handshake between two peers. The side that dials sends a greeting, and the other side answers it once.
  *
- * The greeting is `'SYNP'`, the lowest and the highest version that the sender supports, the body's length, and a body:
+ *   Greeting:    'SYNP' | lowest version | highest version | body length | body
+ *   Acceptance:  'SYNA' | chosen version | 0
+ *   Refusal:     'SYNA' | 0              | body length | code | message
  *
- * - the IDs of the cluster, the sender, the receiver, and the sender's disk
- * - the channel that this connection is for
- * - the sender's contact (the text in which it publishes its name and URLs), and the name of its engine (`protocol`)
- * - optionally, the ID of the sender's process
- * - optionally, after that, a watermark (`lastSeen`): how far the receiver's disk had progressed when the sender last
- *   heard from it. A receiver whose disk is now behind that point knows that it runs on an old copy of its directory.
+ * A greeting's body has these fields, in this order:
  *
- * The answer is `'SYNA'`, the chosen version, the body's length, and a body. If the greeting is accepted, the body is
- * empty. If it is refused, the version is 0, and the body has the refusal's code and message.
+ *   cluster    the cluster's ID
+ *   from, to   the IDs of the sender and the receiver
+ *   diskId     the ID of the sender's disk
+ *   channel    one byte that says which channel this connection is for
+ *   contact    the text in which the sender publishes its name and URLs
+ *   protocol   the name of the sender's engine
+ *   process    optional: the ID of the sender's process
+ *   lastSeen   optional: a _watermark_, which says how far the receiver's disk had progressed when the sender last
+ *              heard from it. If that disk is now behind, the receiver runs on an old copy of its directory.
  *
- * Once accepted, the dialing side sends frames, each prefixed with its length. The other side periodically sends
- * receipts: the number of bytes that it has read since its answer, as an integer of up to 53 bits in eight bytes.
+ * Versions and lengths are little-endian u32, and a string begins with its length. These layouts are the same in every
+ * version, so that any two versions can refuse each other with a reason. A later version may append to a body.
  *
- * Other numbers are u32, a channel is one byte, and a string begins with its length. Everything is little-endian. These
- * layouts are the same in every version, so that any two versions can refuse each other with a reason. A later version
- * may append to a body.
+ * After an acceptance, the dialing side sends frames (frames.ts), and the other side sends receipts (receipts.ts).
  */
 
 /** The first message of a connection. */

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { type Channel, formatVersions, Malformed, type NodeId, type Refusal, Writer } from '../../core/index.ts'
+import { type Channel, formatVersions, Malformed, type NodeId, type Refusal } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { FrameReader } from './frames.ts'
 import {
@@ -11,7 +11,8 @@ import {
   readGreetingHead,
 } from './handshake.ts'
 import { encodeIntroduction, isQuestion } from './introduction.ts'
-import { receiptLength } from './outgoing-connection.ts'
+import { ReceiptSender } from './receipts.ts'
+import { TurnBudget } from './turn-budget.ts'
 import type { TransportContext } from './context.ts'
 
 /** The events that an incoming connection reports to its transport. */
@@ -36,9 +37,6 @@ export interface IncomingEvents {
 
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshake = 22
-
-/** Received bytes are added to a turn's total only in steps of at least this size (see `pauseIfTurnIsUsedUp`). */
-const countingStep = 4096
 
 /**
  * - `greeting`: the peer's greeting has not arrived completely.
@@ -80,29 +78,20 @@ export class IncomingConnection {
   /** The part of the greeting that has arrived. */
   private buffered: Uint8Array = new Uint8Array(0)
 
-  /** Bytes received since the handshake. */
-  received = 0
-  /** The value of `received` that the last receipt reported. */
-  private receipted = 0
-
-  // The values of those two fields at the previous `tick`, which show what has happened since.
+  private readonly receipts: ReceiptSender
+  private readonly turnBudget: TurnBudget
+  /** The value of `received` at the previous `tick`. */
   private receivedAtTick = 0
-  private receiptedAtTick = 0
   /** For how many ticks in a row nothing has arrived. */
   private silentTicks = 0
-
-  // `pauseIfTurnIsUsedUp` uses these to limit the bytes per turn of the event loop.
-  /** The turn for which `bytesInTurn` counts. */
-  private turn = 0
-  private bytesInTurn = 0
-  /** How many of the `received` bytes have been counted toward some turn. */
-  private counted = 0
 
   constructor(socket: Socket, context: TransportContext, events: IncomingEvents) {
     this.socket = socket
     this.address = `${socket.remoteAddress}:${socket.remotePort}`
     this.context = context
     this.events = events
+    this.receipts = new ReceiptSender(socket)
+    this.turnBudget = new TurnBudget(context.limits.turnBytesMax, () => events.turn())
 
     const { handshakeTimeout } = context.limits
     this.timer = startTimeout(
@@ -118,6 +107,11 @@ export class IncomingConnection {
       this.destroy()
       if (wasOpen && this.from !== undefined) events.lost(this.from)
     })
+  }
+
+  /** Bytes received since the handshake. */
+  get received(): number {
+    return this.receipts.received
   }
 
   destroy(): void {
@@ -146,21 +140,7 @@ export class IncomingConnection {
       return
     }
 
-    const hasSentReceipt = this.receipted !== this.receiptedAtTick
-    if (!hasSentReceipt) this.sendReceipt()
-    this.receiptedAtTick = this.receipted
-  }
-
-  private sendReceipt(): void {
-    if (this.received === this.receipted) return
-    // If the last receipt is still queued, the peer is not reading. More receipts would only use up memory.
-    if (this.socket.writableLength > 0) return
-
-    const receipt = new Writer(receiptLength)
-    receipt.u53(this.received)
-    // `control` is the writer's buffer, which holds exactly the receipt.
-    this.socket.write(receipt.control)
-    this.receipted = this.received
+    this.receipts.tick()
   }
 
   /** Closes the connection with a warning: the peer has violated the protocol, or too many connections are waiting. */
@@ -295,7 +275,7 @@ export class IncomingConnection {
   }
 
   private readFrames(bytes: Uint8Array): void {
-    this.received += bytes.length
+    this.receipts.received += bytes.length
     // An open connection always has a sender.
     const from = this.from ?? ''
     this.context.traffic.of(from).receivedBytes += bytes.length
@@ -304,31 +284,13 @@ export class IncomingConnection {
     this.frames.push(bytes, (frame) => this.context.host.arrived(from, frame, this.version))
 
     // A probe gets its receipt at once, because the peer may be measuring the round trip.
-    if (this.frames.probes > probesBefore) this.sendReceipt()
-    if (this.received - this.counted >= countingStep) this.pauseIfTurnIsUsedUp()
-  }
+    if (this.frames.probes > probesBefore) this.receipts.send()
 
-  /**
-   * Keeps one busy connection from starving the others. Once it has delivered about `turnBytesMax` bytes in one turn of
-   * the event loop, it is paused, and the transport resumes it for the next turn.
-   *
-   * Asking for the turn makes the transport schedule a callback. To save that cost for small messages, this method runs
-   * only once for every `countingStep` bytes.
-   */
-  private pauseIfTurnIsUsedUp(): void {
-    const turn = this.events.turn()
-    if (turn !== this.turn) {
-      this.turn = turn
-      this.bytesInTurn = 0
+    const mayContinue = this.turnBudget.spend(bytes.length)
+    if (!mayContinue) {
+      this.socket.pause()
+      this.events.paused(this)
     }
-    this.bytesInTurn += this.received - this.counted
-    this.counted = this.received
-
-    const hasRoomForAnotherStep = this.bytesInTurn + countingStep < this.context.limits.turnBytesMax
-    if (hasRoomForAnotherStep) return
-
-    this.socket.pause()
-    this.events.paused(this)
   }
 
   private logFields(): {

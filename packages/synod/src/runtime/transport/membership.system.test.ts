@@ -73,11 +73,10 @@ test('of several addresses, one that responds is used', async () => {
 
 test('a peer that moved without telling the cluster is found at its configured address', async () => {
   const b = await start('b')
-  const anyPort = 0
   const configuredAddresses = { b: [`http://127.0.0.1:${b.port}`] }
   const noPeers = {}
   const defaultLimits = {}
-  const a = await start('a', noPeers, defaultLimits, anyPort, configuredAddresses)
+  const a = await start('a', noPeers, defaultLimits, { given: configuredAddresses })
 
   a.transport.reconfigure({ b: writeContact({ name: 'b', peerUrls: ['http://127.0.0.1:1'] }) })
   await eventually(() => expect(a.recorder.connections).toEqual(['b']))

@@ -1,16 +1,8 @@
 import type { Socket } from 'node:net'
-import {
-  assert,
-  type Channel,
-  formatVersions,
-  Malformed,
-  present,
-  Reader,
-  type Refusal,
-  tlsFailure,
-} from '../../core/index.ts'
+import { assert, type Channel, formatVersions, Malformed, present, type Refusal, tlsFailure } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { systemFailure } from '../system-error.ts'
+import { BatchWriter } from './batch-writer.ts'
 import { dialPeer, dialProblem } from './dial.ts'
 import { ConnectionFailures, type WarningPolicy } from './connection-failures.ts'
 import { FrameBatch } from './frame-batch.ts'
@@ -19,24 +11,23 @@ import { encodeGreeting, handshakeMax, readAnswer } from './handshake.ts'
 import type { Address } from '../../member/index.ts'
 import type { TransportContext } from './context.ts'
 import type { Peer } from './peer.ts'
+import { ProbeSchedule } from './probe-schedule.ts'
 import { Probes } from './probes.ts'
+import { ReceiptTracker } from './receipts.ts'
 import type { Traffic } from './traffic.ts'
-
-/** The length of a receipt, in which the peer reports how many bytes it has read. It is a little-endian integer. */
-export const receiptLength = 8
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
 
-/** How often the bulk channel measures its backlog with a probe. */
-const probeAfter = {
-  /** A probe follows whenever this many bytes were sent. */
-  bytes: 64 * 1024,
-  /** If the peer is distant, a probe also follows when this many milliseconds have passed since the last one. */
-  time: 50,
-}
-
-/** An attempt goes through the first four states in order. A failure leads back to 'waiting', and 'closed' is final. */
+/**
+ * - `waiting`: there is no socket. `dial` begins the next attempt.
+ * - `connecting`: TCP, and perhaps TLS, is being set up. `sendGreeting` follows.
+ * - `greeting`: the peer's response is awaited. `onAccepted` or `onRefused` follows.
+ * - `open`: frames can be sent.
+ * - `closed`: `end` or `destroy` was called. This state is final.
+ *
+ * Every failure calls `reconnect`, which leads back to `waiting`.
+ */
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
 
 /**
@@ -47,15 +38,8 @@ type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
  * metrics whether the peer is connected. The transport calls `flush` after frames were queued, and `tick` from its
  * timer.
  *
- * TCP is slow to notice a failed peer: the kernel accepts bytes for a dead one for a quarter of an hour, and a
- * suspended process's kernel even acknowledges them. So the peer's process itself sends receipts, which say how many
- * bytes it has read. If the receipts stop, the connection is reopened.
- *
- * A probe is an empty frame, for which the peer sends a receipt at once. Probes have three uses:
- *
- * - On an idle connection, they show both sides that it still works (`probeIdle`).
- * - On the urgent channel, they are timed to measure the round trip (`measureRoundTrip`).
- * - On the bulk channel, they are timed to measure how long data is in transit (`measureBacklog`).
+ * The peer sends back _receipts_, which say how many bytes it has read. If they stop, the connection is reopened. To
+ * get a receipt at once, this side sends a _probe_, which is an empty frame.
  */
 export class OutgoingConnection {
   /** The transport replaces this when the peer's name changes. */
@@ -89,24 +73,13 @@ export class OutgoingConnection {
   // Writing and reading.
   /** The frames that wait for `flush`. */
   private readonly batch = new FrameBatch()
-  /** Whether the socket could not pass the last write to the kernel at once, and had to queue its bytes. */
-  private wasLastWriteQueued = false
+  private writer = new BatchWriter()
   /** The start of a handshake response or a receipt that has not arrived completely. */
   private buffered: Uint8Array = new Uint8Array(0)
 
   // Watching the peer.
-  /** The bytes written since the handshake. */
-  private sent = 0
-  /** The value of `sent` at the last tick of the transport's timer. */
-  private sentAtTick = 0
-  /** How many of the sent bytes the peer has read, according to its last receipt. */
-  private acknowledged = 0
-  /** For how many ticks in a row bytes have been outstanding without any new receipt. */
-  private unacknowledgedTicks = 0
-  /** On the urgent channel: the ticks since the round trip was last measured. */
-  private ticksSinceMeasurement = 0
-  /** On the other channels: the idle ticks since `probeIdle` last sent a probe. */
-  private idleTicks = 0
+  private receipts = new ReceiptTracker()
+  private readonly probeSchedule: ProbeSchedule
 
   constructor(
     peer: Peer,
@@ -120,8 +93,11 @@ export class OutgoingConnection {
     this.traffic = context.traffic.of(peer.id)
     this.flushSoon = flushSoon
     this.failures = new ConnectionFailures(channel)
+    this.probeSchedule = new ProbeSchedule(channel, context.limits)
     this.backoff = context.limits.backoffMin
   }
+
+  // Sending frames
 
   /** Bytes that wait for the peer in this process. */
   get queued(): number {
@@ -161,54 +137,16 @@ export class OutgoingConnection {
     }
 
     if (this.channel === 'bulk') this.measureBacklog()
-    this.sent += this.batch.length
-    this.traffic.sentBytes += this.batch.length
-    if (this.batch.hasSharedParts) this.writePieces(this.socket)
-    else this.writeBuffer(this.socket)
+    this.countSent(this.batch.length)
+    this.writer.write(this.batch, this.socket)
   }
 
-  /**
-   * Writes a batch whose bytes are all in the batch's own buffer. That buffer is reused for later frames, so it must
-   * not be overwritten while the socket still has it queued.
-   */
-  private writeBuffer(socket: Socket): void {
-    // If the socket queued the last write, it will probably queue this one too (a TLS socket always does). In that case
-    // it gets a copy, so that the batch can keep its buffer.
-    const bytes = this.batch.gathered()
-    const writesCopy = this.wasLastWriteQueued
-    socket.write(writesCopy ? Buffer.from(bytes) : bytes)
-
-    // If the socket has queued the buffer itself, the batch needs a new one.
-    this.wasLastWriteQueued = socket.writableLength > 0
-    if (this.wasLastWriteQueued && !writesCopy) this.batch.replace()
-    else this.batch.clear()
+  private countSent(bytes: number): void {
+    this.receipts.sent += bytes
+    this.traffic.sentBytes += bytes
   }
 
-  /** Writes a batch that refers to large payloads instead of copying them. The socket may keep all of these pieces. */
-  private writePieces(socket: Socket): void {
-    socket.cork()
-    for (const piece of this.batch.takePieces()) socket.write(piece)
-    socket.uncork()
-    this.wasLastWriteQueued = socket.writableLength > 0
-  }
-
-  /**
-   * Ends the batch with a probe if one is due, to measure how long the batch takes to arrive. Without a probe, the peer
-   * would send its receipt only at its next tick.
-   */
-  private measureBacklog(): void {
-    const { last: lastProbe } = this.probes
-    // On a local network, the round trip is reported as 0.
-    const isPeerDistant = this.context.roundTrip(this.peer.id) !== 0
-    const bytesSinceProbe = this.sent + this.batch.length - lastProbe.end
-    const isDueBySize = bytesSinceProbe >= probeAfter.bytes
-    const isDue = isDueBySize || (isPeerDistant && performance.now() - lastProbe.at >= probeAfter.time)
-    if (!isDue) return
-
-    // A frame without bytes is a probe.
-    this.batch.add([], 0)
-    this.probes.sent(this.sent + this.batch.length)
-  }
+  // Connecting
 
   /** The address to dial. Each failure moves on to the peer's next one. */
   private get address(): Address {
@@ -240,7 +178,7 @@ export class OutgoingConnection {
     this.state = 'connecting'
     const { socket, ready } = dialPeer(this.address, authentication?.tls)
     this.socket = socket
-    this.wasLastWriteQueued = false
+    this.writer = new BatchWriter()
     this.setStepTimeout(connectTimeout, `no connection within ${connectTimeout} ms`)
 
     // The listeners ignore a socket that has since been replaced or closed.
@@ -296,98 +234,6 @@ export class OutgoingConnection {
     return `the peer closed the connection${hint}`
   }
 
-  /** Reconnects if the peer has stopped sending receipts, and sends the probes that are due. */
-  tick(): void {
-    if (this.state !== 'open') return
-
-    this.unacknowledgedTicks = this.acknowledged === this.sent ? 0 : this.unacknowledgedTicks + 1
-    const isStalled =
-      this.acknowledged !== this.sent && this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax
-    if (isStalled) {
-      const waited = this.unacknowledgedTicks * this.context.limits.tick
-      this.reconnect(
-        `the peer has read nothing for ${waited} ms (${this.sent - this.acknowledged} bytes unacknowledged)`,
-        'always',
-      )
-    }
-
-    // Neither kind of probe is sent after a stall: the connection is then neither open nor idle.
-    this.measureRoundTrip()
-    const isIdle = this.acknowledged === this.sent && this.sent === this.sentAtTick
-    if (isIdle) this.probeIdle()
-    this.sentAtTick = this.sent
-  }
-
-  /**
-   * Probes an idle connection. That detects a dead connection early, and keeps the peer from closing a silent one.
-   *
-   * The urgent channel probes in every tick, because the peer judges by it whether this process is alive. The other
-   * channels wake the peer less often: five times within the silence that the peer tolerates.
-   */
-  private probeIdle(): void {
-    if (this.channel !== 'urgent') {
-      this.idleTicks++
-      if (this.idleTicks < this.context.limits.silentTicksMax / 5) return
-      this.idleTicks = 0
-    }
-    this.sendProbe()
-  }
-
-  /** Sends a timed probe if one is due. Only the urgent channel measures, because its probes wait behind no entries. */
-  private measureRoundTrip(): void {
-    if (this.channel !== 'urgent' || this.state !== 'open') return
-
-    this.ticksSinceMeasurement++
-    if (this.ticksSinceMeasurement >= this.context.limits.probeTicks || this.probes.needsSamples) this.sendTimedProbe()
-  }
-
-  private sendTimedProbe(): void {
-    this.ticksSinceMeasurement = 0
-    this.sendProbe()
-    this.probes.sent(this.sent)
-  }
-
-  /** Closes gracefully. Queued frames are still sent, if the peer accepts them soon. */
-  async end(): Promise<void> {
-    this.flush()
-    const socket = this.state === 'open' ? this.socket : undefined
-    if (socket === undefined) {
-      this.destroy()
-      return
-    }
-
-    this.markClosed()
-    const giveUp = startTimeout(() => socket.destroy(), closeTimeout)
-    await new Promise<void>((done) => {
-      socket.once('close', done)
-      socket.end()
-    })
-    clearTimeout(giveUp)
-  }
-
-  /** Closes at once; nothing more is sent. */
-  destroy(): void {
-    const socket = this.socket
-    this.markClosed()
-    socket?.destroy()
-  }
-
-  /** Gives up the socket without closing it, which is left to the caller. Its later events are ignored. */
-  private markClosed(): void {
-    this.state = 'closed'
-    if (this.channel === 'urgent') this.traffic.connected = false
-    this.socket = undefined
-    this.batch.clear()
-    clearTimeout(this.timer)
-  }
-
-  private sendProbe(): void {
-    this.sent += frameHead
-    this.traffic.sentBytes += frameHead
-    // An empty frame consists only of its length, which is zero.
-    this.socket?.write(new Uint8Array(frameHead))
-  }
-
   /** Sets the deadline for the current step of connecting. If the step takes longer, the attempt fails. */
   private setStepTimeout(timeout: number, reason: string): void {
     clearTimeout(this.timer)
@@ -437,10 +283,7 @@ export class OutgoingConnection {
     this.backoff = this.context.limits.backoffMin
     this.failures.reset()
 
-    this.sent = 0
-    this.sentAtTick = 0
-    this.acknowledged = 0
-    this.unacknowledgedTicks = 0
+    this.receipts = new ReceiptTracker()
     this.measureRoundTrip()
 
     if (this.channel !== 'urgent') return
@@ -456,24 +299,66 @@ export class OutgoingConnection {
     if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
   }
 
-  /** Returns the bytes of an incomplete receipt. Receipts are cumulative, so only the last complete one is read. */
-  private readReceipts(bytes: Uint8Array): Uint8Array {
-    const completeLength = bytes.length - (bytes.length % receiptLength)
-    if (completeLength > 0) {
-      const count = new Reader(bytes.subarray(completeLength - receiptLength, completeLength)).u53()
-      if (count < this.acknowledged || count > this.sent) {
-        throw new Malformed(`it acknowledges ${count} bytes, expected ${this.acknowledged} to ${this.sent}`)
-      }
+  // Watching the peer
 
-      if (count > this.acknowledged) this.unacknowledgedTicks = 0
-      this.acknowledged = count
-      this.recordRoundTrip()
+  /** Reconnects if the peer has stopped sending receipts. Otherwise sends the probes that are due. */
+  tick(): void {
+    if (this.state !== 'open') return
+    const { receipts } = this
+    const { limits } = this.context
+
+    receipts.beginTick()
+    const isStalled = receipts.outstanding > 0 && receipts.unacknowledgedTicks >= limits.unacknowledgedTicksMax
+    if (isStalled) {
+      const waited = receipts.unacknowledgedTicks * limits.tick
+      this.reconnect(
+        `the peer has read nothing for ${waited} ms (${receipts.outstanding} bytes unacknowledged)`,
+        'always',
+      )
+      return
     }
-    return bytes.subarray(completeLength)
+
+    this.measureRoundTrip()
+    if (receipts.isIdle && this.probeSchedule.tickForIdleProbe()) this.sendProbe()
+    receipts.endTick()
+  }
+
+  private measureRoundTrip(): void {
+    if (this.probeSchedule.tickForRoundTripProbe(this.probes)) this.sendRoundTripProbe()
+  }
+
+  private sendRoundTripProbe(): void {
+    this.probeSchedule.roundTripProbeSent()
+    this.sendProbe()
+    this.probes.sent(this.receipts.sent)
+  }
+
+  private sendProbe(): void {
+    this.countSent(frameHead)
+    // An empty frame consists only of its length, which is zero.
+    this.socket?.write(new Uint8Array(frameHead))
+  }
+
+  /** Ends the batch with a probe if one is due, to measure how long the batch takes to arrive. */
+  private measureBacklog(): void {
+    const { batch, probes, receipts } = this
+    // On a local network, the round trip is reported as 0.
+    const isPeerDistant = this.context.roundTrip(this.peer.id) !== 0
+    if (!this.probeSchedule.isBacklogProbeDue(probes, receipts.sent + batch.length, isPeerDistant)) return
+
+    batch.add([], 0)
+    probes.sent(receipts.sent + batch.length)
+  }
+
+  /** Returns the bytes of an incomplete receipt, which must be kept until more arrive. */
+  private readReceipts(bytes: Uint8Array): Uint8Array {
+    const readLength = this.receipts.read(bytes)
+    if (readLength > 0) this.recordRoundTrip()
+    return bytes.subarray(readLength)
   }
 
   private recordRoundTrip(): void {
-    const took = this.probes.acknowledged(this.acknowledged)
+    const took = this.probes.acknowledged(this.receipts.acknowledged)
     if (took === undefined || this.channel !== 'urgent') return
 
     // The traffic's counters are in seconds.
@@ -482,7 +367,43 @@ export class OutgoingConnection {
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
 
     // One long round trip may be an accident. If this one was such an outlier, measure again at once.
-    if (this.probes.needsConfirmation) this.sendTimedProbe()
+    if (this.probes.needsConfirmation) this.sendRoundTripProbe()
+  }
+
+  // Closing
+
+  /** Closes gracefully. Queued frames are still sent, if the peer accepts them soon. */
+  async end(): Promise<void> {
+    this.flush()
+    const socket = this.state === 'open' ? this.socket : undefined
+    if (socket === undefined) {
+      this.destroy()
+      return
+    }
+
+    this.markClosed()
+    const giveUp = startTimeout(() => socket.destroy(), closeTimeout)
+    await new Promise<void>((done) => {
+      socket.once('close', done)
+      socket.end()
+    })
+    clearTimeout(giveUp)
+  }
+
+  /** Closes at once; nothing more is sent. */
+  destroy(): void {
+    const socket = this.socket
+    this.markClosed()
+    socket?.destroy()
+  }
+
+  /** Gives up the socket without closing it, which is left to the caller. Its later events are ignored. */
+  private markClosed(): void {
+    this.state = 'closed'
+    if (this.channel === 'urgent') this.traffic.connected = false
+    this.socket = undefined
+    this.batch.clear()
+    clearTimeout(this.timer)
   }
 
   /** Closes the socket, schedules the next attempt, and logs the failure. `policy` says when that is a warning. */

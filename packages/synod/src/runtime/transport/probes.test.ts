@@ -1,8 +1,11 @@
 import { expect, test, vi } from 'vitest'
 import { Probes } from './probes.ts'
 
-// `Probes` estimates the round trip to a peer as the shortest of its last 32 measurements. Three similar measurements
-// that are much longer mean that the network route has changed, and replace the older ones.
+// `Probes` estimates the round trip to a peer as the shortest of its last 32 measurements. Two more rules apply:
+//
+// - A measurement of over 1.5 times the estimate may mean that the network route has become longer, so another probe
+//   follows at once. Three such measurements in a row, within 15% of each other, replace all older ones.
+// - An estimate of more than a few milliseconds needs four measurements. Until then, another probe follows at once too.
 
 /**
  * Sends one probe for each of these round-trip times, in milliseconds. Returns the state after each: the estimate, and

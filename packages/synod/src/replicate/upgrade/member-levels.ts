@@ -1,0 +1,62 @@
+import { membersOf, type NodeId } from '../../core/index.ts'
+import { newestLevel } from '../../machine/index.ts'
+import type { LocalMember } from '../local-member.ts'
+import { isHolding, levelSupport } from './level-support.ts'
+
+type ObservingMember = Pick<LocalMember, 'self' | 'status' | 'greetedAsEarliest'>
+
+/**
+ * What this member knows about the cluster levels that the members support. The _cluster level_ says which of Synod's
+ * formats and rules are in force, and `newestLevel` is the highest level of this release.
+ *
+ * Each member publishes its highest level in the membership. A change of the membership may be in flight, so both the
+ * newest and the committed one are consulted, and the more cautious answer counts.
+ */
+export class MemberLevels {
+  private readonly member: ObservingMember
+
+  constructor(member: ObservingMember) {
+    this.member = member
+  }
+
+  /** The highest level that all members support. Members that have never started do not count. */
+  get commonLevel(): number {
+    return Math.min(newestLevel, ...this.members.map((id) => this.levelOf(id)))
+  }
+
+  /** The members that are known to run an earlier release. */
+  get outdated(): NodeId[] {
+    return this.members.filter((id) => this.levelOf(id) < newestLevel)
+  }
+
+  /** The members that have published that their option `holdUpgrade` is set. */
+  get holders(): NodeId[] {
+    const { membership, committedMembership } = this.member.status
+    return this.members.filter((id) => isHolding(membership, id) || isHolding(committedMembership, id))
+  }
+
+  /** Whether the committed membership lacks some member's level, as it does until that member has first started. */
+  get hasUnknown(): boolean {
+    const { committedMembership } = this.member.status
+    return this.members.some((id) => levelSupport.of(committedMembership, id) === undefined)
+  }
+
+  private get members(): NodeId[] {
+    const { membership, committedMembership } = this.member.status
+    return [...new Set([...membersOf(membership), ...membersOf(committedMembership)])]
+  }
+
+  /** The highest level that a member supports. One that has never started is assumed to support `newestLevel`. */
+  private levelOf(id: NodeId): number {
+    const { member } = this
+    if (id === member.self) return newestLevel
+
+    // The handshake of a live connection is more recent than the membership. If the handshake is that of the earliest
+    // builds, which know no levels, the member has gone back to such a build, whatever it has published before.
+    if (member.greetedAsEarliest(id)) return 0
+
+    const { membership, committedMembership } = member.status
+    const levels = [membership, committedMembership].flatMap((known) => levelSupport.of(known, id) ?? [])
+    return levels.length === 0 ? newestLevel : Math.min(...levels)
+  }
+}

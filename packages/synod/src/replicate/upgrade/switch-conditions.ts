@@ -1,0 +1,94 @@
+import type { Logger, NodeId } from '../../core/index.ts'
+import { databaseStorageOf, type MachineCode, type MachineState } from '../../machine/index.ts'
+import type { LocalMember } from '../local-member.ts'
+import { hasDialects } from './libraries.ts'
+import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from './versions.ts'
+
+interface SwitchConditionsParts {
+  readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'isUnreachable'>
+  readonly code: MachineCode
+  readonly machine: Pick<MachineState, 'version' | 'commands' | 'isSupported' | 'sessions' | 'rules' | 'storage'>
+  readonly log: Logger
+}
+
+/** After this many election timeouts without contact, the switch no longer waits for a non-voting member. */
+const learnerTimeoutsMax = 10
+
+/** Decides whether the cluster may switch to a newer version of the user's state machine, and run its migration. */
+export class SwitchConditions {
+  /** If the last check has found that voters have different migrations, this describes the difference. */
+  migrationMismatch: string | undefined
+  private readonly parts: SwitchConditionsParts
+  /** When each learner that lacks the version was last reachable, or was first found to lack it. */
+  private readonly learnersSeen = new Map<NodeId, number>()
+
+  constructor(parts: SwitchConditionsParts) {
+    this.parts = parts
+  }
+
+  /** Whether no command has been applied yet, so that there is no data to migrate. */
+  get isNewCluster(): boolean {
+    return this.parts.machine.commands === 0
+  }
+
+  /** `kind` is how this member's code stores the state of that version, such as `sqlite`. */
+  allowSwitchTo(version: number, kind: string): boolean {
+    const { membership } = this.parts.member.status
+
+    if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
+    if (this.awaitedLearners(version).length > 0) return false
+
+    // _Dialects_ are versions of the machine's library, such as SQLite, that are known to behave differently. They
+    // could give different results for the migration.
+    if (!this.isNewCluster && hasDialects(membership)) return false
+
+    // No voter may lack the version, and a majority must be known to have it.
+    if (!maySwitch(membership, version)) return false
+
+    // Members with another kind of machine stop at the switch, so a majority must have the same kind as this member.
+    if (!isMajorityKind(membership, version, kind)) return false
+
+    return !this.checkForMismatch(version)
+  }
+
+  /**
+   * Until an upgrade of Synod is finalized, members must be able to go back to an earlier release. That release refuses
+   * some SQL in migrations, so such a migration has to wait. Returns the explanation if this one does. It need not wait
+   * in a new or restored cluster, which has nothing to go back to.
+   */
+  whyAwaitsSynodUpgrade(version: number): string | undefined {
+    const { rules, isSupported, sessions, storage } = this.parts.machine
+    const isFinalized = rules.allMigrations
+    // A backup has no sessions, and members open theirs only once they can run the state's version. So a state without
+    // sessions, in a version that this code cannot run, has just been restored from an old backup.
+    const isRestored = !isSupported && sessions.count === 0
+    if (isFinalized || isRestored || this.isNewCluster) return undefined
+
+    const isRefusedByEarlierRelease = databaseStorageOf(storage)?.needsAllMigrations(version) === true
+    if (!isRefusedByEarlierRelease) return undefined
+    return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
+  }
+
+  /**
+   * Returns the learners that lack the version, except those that have long been unreachable. Updates `learnersSeen`.
+   */
+  awaitedLearners(version: number): NodeId[] {
+    const { member } = this.parts
+    const now = member.now()
+    return outdatedLearners(member.status.membership, version).filter((learner) => {
+      const seen = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
+      this.learnersSeen.set(learner, seen)
+      return now - seen < learnerTimeoutsMax * member.electionTimeout
+    })
+  }
+
+  /** Returns whether another voter has a different migration. Remembers the difference, and logs it if it is new. */
+  private checkForMismatch(version: number): boolean {
+    const { member, machine, code, log } = this.parts
+    const migrationMismatch = migrationConflict(member.status.membership, member.self, code, machine.version, version)
+    if (migrationMismatch !== undefined && migrationMismatch !== this.migrationMismatch)
+      log.error(`the cluster cannot switch to version ${version}: ${migrationMismatch}`, { version })
+    this.migrationMismatch = migrationMismatch
+    return migrationMismatch !== undefined
+  }
+}

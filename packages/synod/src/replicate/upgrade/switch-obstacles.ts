@@ -1,0 +1,131 @@
+import type { Logger } from '../../core/index.ts'
+import type { MachineCode, MachineState } from '../../machine/index.ts'
+import type { LocalMember } from '../local-member.ts'
+import { nameIn } from '../names.ts'
+import type { ClusterEvent } from '../streams/event-types.ts'
+import { differingLibraries, hasDialects } from './libraries.ts'
+import type { SwitchConditions } from './switch-conditions.ts'
+import { blockersOf, isMajorityKind, maySwitch, newestVersionOf, outdatedLearners } from './versions.ts'
+
+interface SwitchObstaclesParts {
+  readonly member: Pick<LocalMember, 'self' | 'status'>
+  readonly code: MachineCode
+  readonly machine: Pick<MachineState, 'version' | 'awaitsMigration'>
+  readonly log: Logger
+}
+
+/** Why the cluster has not switched to a newer version: the switch is waiting, or its migration has failed. */
+export type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migration-failed' }>
+
+/**
+ * Explains why the cluster has not switched to a newer version of the user's state machine, for events, logs and
+ * errors. `SwitchConditions` makes the decision itself.
+ *
+ * A _blocker_ is a member that prevents the switch, normally a voter whose code lacks the version. _Dialects_ are
+ * versions of the machine's library, such as SQLite, that are known to behave differently.
+ */
+export class SwitchObstacles {
+  /** The owner sets this once a migration has failed. */
+  failedMigration: Obstacle | undefined
+  private readonly parts: SwitchObstaclesParts
+  private readonly conditions: SwitchConditions
+
+  // What was last logged, so that the same message is not repeated.
+  private loggedLibraries: string | undefined
+  private loggedReason: string | undefined
+
+  constructor(parts: SwitchObstaclesParts, conditions: SwitchConditions) {
+    this.parts = parts
+    this.conditions = conditions
+  }
+
+  /** Why the cluster does not switch to the newest version in this member's own code, if a reason is known. */
+  get toOwnVersion(): Obstacle | undefined {
+    const { conditions } = this
+    const { member, machine, code } = this.parts
+    const version = code.versions.at(-1) ?? 0
+    if (machine.version >= version) return undefined
+    if (this.failedMigration !== undefined) return this.failedMigration
+
+    const { membership } = member.status
+    const members = [...blockersOf(membership, version), ...conditions.awaitedLearners(version)]
+      .filter((candidate) => candidate !== member.self)
+      .map(nameIn)
+    if (members.length > 0) return notDeployed(version, members)
+
+    const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
+    const reason = conditions.migrationMismatch ?? dialects ?? conditions.whyAwaitsSynodUpgrade(version)
+    return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
+  }
+
+  /**
+   * Which members lack the newest version that any member advertises. This also has an answer on a member that still
+   * runs the old code.
+   */
+  get toAdvertisedVersion(): Obstacle | undefined {
+    const { membership } = this.parts.member.status
+    const version = newestVersionOf(membership)
+    if (version <= this.parts.machine.version) return undefined
+
+    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
+    return members.length === 0 ? undefined : notDeployed(version, members)
+  }
+
+  /** Explains why this member cannot serve calls until the cluster has switched to `version`. */
+  whyCallsWaitFor(version: number): string {
+    const { failedMigration, toOwnVersion: obstacle } = this
+    const { machine } = this.parts
+    if (failedMigration !== undefined)
+      return (
+        `the migration to version ${failedMigration.version} has failed, and has changed nothing: ` +
+        `${failedMigration.reason}. Fix it, or start the members with the previous code`
+      )
+
+    // `awaitsMigration` says that the cluster has data in an old version, which this code can migrate but not run.
+    if (machine.awaitsMigration && obstacle !== undefined)
+      return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${obstacle.reason}`
+
+    return `the cluster cannot start at version ${version}: ${this.whyCannotStartAt(version)}`
+  }
+
+  private whyCannotStartAt(version: number): string {
+    const membership = this.parts.member.status.committedMembership
+
+    const blockers = blockersOf(membership, version).map(nameIn)
+    if (blockers.length > 0) return `it is not supported by ${blockers.join(', ')}`
+
+    const { migrationMismatch } = this.conditions
+    if (migrationMismatch !== undefined) return migrationMismatch
+
+    const kind = this.parts.code.kinds.get(version) ?? ''
+    return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
+      ? `this member has a ${kind} machine, but no majority of the members does`
+      : 'no quorum of the members responds'
+  }
+
+  /** Logs why the switch is waiting, whenever the reason changes. A failed migration was logged when it failed. */
+  logObstacle(): void {
+    const obstacle = this.toOwnVersion
+    if (obstacle?.type !== 'switch-blocked' || obstacle.reason === this.loggedReason) return
+
+    this.loggedReason = obstacle.reason
+    this.parts.log.info(`the cluster stays on version ${this.parts.machine.version} for now: ${obstacle.reason}`)
+  }
+
+  /** Warns if the members have different versions of the machine's library, once for each such combination. */
+  logDifferingLibraries(): void {
+    const membership = this.parts.member.status.committedMembership
+    const before = this.loggedLibraries
+    const differing = differingLibraries(membership)
+    this.loggedLibraries = differing
+    if (differing === undefined || differing === before) return
+
+    const also = hasDialects(membership) ? '. Migrations wait until then' : ''
+    this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
+  }
+}
+
+function notDeployed(version: number, members: readonly string[]): Obstacle {
+  const reason = `version ${version} is not deployed on ${members.join(', ')}`
+  return { type: 'switch-blocked', version, members, reason }
+}

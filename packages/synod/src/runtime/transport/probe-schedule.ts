@@ -1,0 +1,58 @@
+import type { Channel } from '../../core/index.ts'
+import type { TransportLimits } from './limits.ts'
+import type { Probes } from './probes.ts'
+
+/** On the bulk channel, a probe follows whenever this many bytes were sent. */
+const backlogProbeBytes = 64 * 1024
+/** If the peer is distant, it also follows when this many milliseconds have passed since the last one. */
+const backlogProbeMs = 50
+
+/**
+ * Decides when an outgoing connection sends a _probe_: an empty frame, which the peer acknowledges at once instead of
+ * at its next tick. A _tick_ is one period of the transport's timer. Probes have three uses:
+ *
+ * - _Idle_ probes show both sides that a connection without traffic still works.
+ * - _Round-trip_ probes are timed on the urgent channel, where they wait behind no log entries.
+ * - _Backlog_ probes follow the data on the bulk channel, and are timed to measure how long it is in transit.
+ */
+export class ProbeSchedule {
+  private readonly channel: Channel
+  private readonly limits: TransportLimits
+  private idleTicks = 0
+  private ticksSinceRoundTripProbe = 0
+
+  constructor(channel: Channel, limits: TransportLimits) {
+    this.channel = channel
+    this.limits = limits
+  }
+
+  /** Counts a tick in which the connection was idle. Returns true if an idle probe must be sent now. */
+  tickForIdleProbe(): boolean {
+    // The peer judges by the urgent channel whether this process is alive, so that channel probes in every tick.
+    if (this.channel === 'urgent') return true
+
+    // The other channels wake the peer less often: five times within the silence that the peer tolerates.
+    this.idleTicks++
+    if (this.idleTicks < this.limits.silentTicksMax / 5) return false
+    this.idleTicks = 0
+    return true
+  }
+
+  /** Counts a tick. Returns true if a round-trip probe must be sent now. */
+  tickForRoundTripProbe(probes: Probes): boolean {
+    if (this.channel !== 'urgent') return false
+
+    this.ticksSinceRoundTripProbe++
+    return this.ticksSinceRoundTripProbe >= this.limits.probeTicks || probes.needsSamples
+  }
+
+  roundTripProbeSent(): void {
+    this.ticksSinceRoundTripProbe = 0
+  }
+
+  /** Whether a backlog probe must follow bulk data that ends at the offset `end` of the connection's byte stream. */
+  isBacklogProbeDue({ last }: Probes, end: number, isPeerDistant: boolean): boolean {
+    if (end - last.end >= backlogProbeBytes) return true
+    return isPeerDistant && performance.now() - last.at >= backlogProbeMs
+  }
+}
