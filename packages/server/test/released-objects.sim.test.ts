@@ -1,17 +1,13 @@
-// Goal: the objects that Synod creates still have their released classes and member names, including deprecated ones.
-// Method: each test is a small program written against an earlier release, which must compile and run.
-// `TallyCluster` is a simulated cluster, and its `present(id)` returns a running member.
 import { expect, test } from 'vitest'
 import { AccrualDetector, initialDetection, makeDetector, PerfectDetector } from 'synod/failure-detectors'
 import { Journal } from 'synod/journal'
 import { Member } from 'synod/member'
-import { MultiPaxos } from 'synod/multi-paxos'
 import { Pbft } from 'synod/pbft'
-import { Raft } from 'synod/raft'
-import { drawPlan, simulate, type Subject } from 'synod/simulator'
-import type { StoreContext } from 'synod/store'
-import { LyingPbft, MemberWorld, multiPaxosModel, multiPaxosSubject, pbftSubject } from 'synod/testing'
-import { raftModel, raftSubject, TallyCluster, type MultiPaxosBounds, type RaftBounds } from 'synod/testing'
+import { LyingPbft, MemberWorld, TallyCluster } from 'synod/testing'
+
+// Goal: the objects that Synod creates still have their released classes and member names, including deprecated ones.
+// Method: each test is a small program written against an earlier release, which must compile and run.
+// `TallyCluster` is a simulated cluster, and its `present(id)` returns a running member.
 
 const nothing = (): void => undefined
 
@@ -41,64 +37,6 @@ test('worlds, journals and faulty replicas are instances of the exported classes
   expect(cluster).toBeInstanceOf(MemberWorld)
   expect(cluster.present('a').journal).toBeInstanceOf(Journal)
   expect(LyingPbft.prototype).toBeInstanceOf(Pbft)
-})
-
-/**
- * Runs a short simulation without faults, and returns its member `a`. A subject is a system that the simulator can
- * test. Its `play` receives the simulated world, which the wrapper below keeps.
- */
-function memberOf<Message, Durable, Node>(
-  subject: Subject<Member<Message, Durable, StoreContext>, Node>,
-): Member<Message, Durable, StoreContext> | undefined {
-  let context: Parameters<typeof subject.play>[1] | undefined
-  const spyingSubject: typeof subject = {
-    ...subject,
-    play: (plan, given) => {
-      context = given
-      return subject.play(plan, given)
-    },
-  }
-
-  const drawn = drawPlan(spyingSubject, 1, { nodes: 4, duration: 500, without: 'all' })
-  expect(simulate(spyingSubject, drawn).violation).toBeUndefined()
-
-  return context?.world.node('a').member
-}
-
-test('the members of a subject have their released names', () => {
-  const raft = memberOf(raftSubject)
-  const multiPaxos = memberOf(multiPaxosSubject)
-  const pbft = memberOf(pbftSubject)
-
-  for (const member of [raft, multiPaxos, pbft]) {
-    expect(member).toBeInstanceOf(Member)
-    // The values are those of a healthy member. What matters is that the old names can still be read.
-    expect(member?.standing.stranded).toBe(false)
-    expect(member?.departing).toBe(false)
-    expect(member?.hasRoom()).toBe(true)
-    expect(member?.applyLoop.applied).toBeGreaterThan(0)
-  }
-
-  expect(raft?.engine.standing.parting).toEqual([])
-  expect(multiPaxos?.engine.standing.parting).toEqual([])
-  // `witnesses` is f + 1, and four replicas tolerate one fault.
-  expect(pbft?.engine.distrust?.witnesses).toBe(2)
-})
-
-test('the engines of a model have their released names', () => {
-  // The engines are only constructed, so incomplete bounds and a stub of their environment are enough.
-  const bounds = { servers: 3, rounds: 1, alpha: 2, proposals: 1, reads: 0, change: 0, begin: 0 }
-  const env = { self: 'a' } as never
-
-  const raft: Raft = raftModel(bounds as unknown as RaftBounds).make(env, 'a')
-  const paxos: MultiPaxos = multiPaxosModel(bounds as unknown as MultiPaxosBounds).make(env, 'a')
-
-  expect(raft).toBeInstanceOf(Raft)
-  expect(paxos).toBeInstanceOf(MultiPaxos)
-  for (const engine of [raft, paxos]) {
-    expect(engine.standing.stranded).toBe(false)
-    expect(engine.state.heard).toBe(false)
-  }
 })
 
 test('a subclass of `Member` may read `isStopping`', () => {

@@ -28,8 +28,8 @@ function writeSnapshot(): { folder: string; file: string } {
   return { folder: folder.path, file }
 }
 
-test('only restored members take part in a restored cluster', async () => {
-  const { folder, file } = writeSnapshot()
+/** Reserves ports for the members a, b and c. Returns functions that restore a member from `file`, and start it. */
+async function planThreeMembers(file: string) {
   const firstPeerPort = await freePorts(6)
   const names = ['a', 'b', 'c']
   const clientPortOf = (name: string): number => firstPeerPort + names.length + names.indexOf(name)
@@ -53,6 +53,13 @@ test('only restored members take part in a restored cluster', async () => {
     onTestFinished(stop)
     return stop
   }
+
+  return { restore, start, clientPortOf, warnings }
+}
+
+test('only restored members take part in a restored cluster', async () => {
+  const { folder, file } = writeSnapshot()
+  const { restore, start, clientPortOf, warnings } = await planThreeMembers(file)
 
   // Member b starts without its restore, and is refused.
   await restore('a', join(folder, 'a'))

@@ -15,7 +15,7 @@ import { artefactIn } from '../../../packages/server/src/study/simulate/artefact
 import { checkPlan } from '../../../packages/server/src/study/simulate/plan-shape.ts'
 import { protocolNamed, protocols } from '../../../packages/server/src/study/simulate/protocols.ts'
 import { scenarioOf } from '../../../packages/server/src/study/simulate/scenario.ts'
-import { readRevocations } from '../../../packages/server/src/tls/revocations.ts'
+import { readRevocations } from '../../../packages/server/src/tls/revocation-lists.ts'
 import { revocationLists, withoutSubject } from '../../../packages/server/test/fixtures/certificates.ts'
 import { Malformed } from '../../../packages/synod/src/core/index.ts'
 import {

@@ -3,18 +3,14 @@ import type { X509Certificate } from 'node:crypto'
 import type { Logger } from 'synod/internal/core'
 import { CertificateFiles, type FileStates } from 'synod/internal/runtime'
 import type { Purpose } from './certificates/certificate.ts'
-import { subjectText } from './certificates/subject.ts'
-import { daysLeft, expiresSoon } from './certificates/reading.ts'
 import { isOpenToAll } from '../base/file-modes.ts'
+import { ExpiryWarnings, fileExpiries, type FileExpiry } from './expiry.ts'
 import { readMaterial, type Material } from './material.ts'
 import { allowListProblem, type CertificateCheck } from './name-checks.ts'
 import type { ReadFile } from './parse-files.ts'
 import { revocationProblem } from './revocations.ts'
 import { filesOf, readFiles } from './tls-files.ts'
 import type { TlsSettings } from '../config/tls/tls-settings.ts'
-
-/** How often the log repeats that a certificate has to be renewed. */
-const reminderMs = 86_400_000
 
 /**
  * The certificate, key and CA of one port, reloaded when their files change. If the new files cannot be used, the old
@@ -33,7 +29,7 @@ export class Credentials {
   private readonly listeners = new Set<() => void>()
   /** Detects changes to the files by their metadata (`FileStates`), and logs reloads that fail. */
   private readonly files: CertificateFiles
-  private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
+  private readonly expiryWarnings: ExpiryWarnings
 
   /**
    * Reads the files, and throws a `CommandError` that names the flag and the file if they cannot be used. The
@@ -51,6 +47,7 @@ export class Credentials {
   ) {
     this.settings = settings
     this.log = log
+    this.expiryWarnings = new ExpiryWarnings(settings, log)
     this.parseFiles = (readFile) =>
       readMaterial(settings, purposes, checkCertificate, readFile === undefined ? {} : { read: readFile })
 
@@ -61,7 +58,7 @@ export class Credentials {
     const onOutOfDate = ({ message }: Error): void => log.error(`${message}. Until then, TLS connections may fail`)
     this.material = readMaterial(settings, purposes, checkCertificate, isRestart ? { onOutOfDate } : {})
     this.warnIfKeyIsExposed(this.files.initial)
-    this.warnOfExpiry()
+    this.expiryWarnings.warnIfDue(this.material)
   }
 
   get certificate(): X509Certificate {
@@ -95,7 +92,7 @@ export class Credentials {
   async check(isForced: boolean = false): Promise<void> {
     const states = await this.files.check(isForced)
     if (states !== undefined) this.switchIfUsable(states, await readFiles(this.settings))
-    this.warnOfExpiry()
+    this.expiryWarnings.warnIfDue(this.material)
   }
 
   /** Reloads the files synchronously, whether or not they have changed. */
@@ -117,20 +114,13 @@ export class Credentials {
     })
 
     this.warnIfKeyIsExposed(states)
-    // The new certificates get their own warning at once, however recently the old ones had one.
-    this.warnedOfExpiryAt = Number.NEGATIVE_INFINITY
-    this.warnOfExpiry()
+    this.expiryWarnings.warnAfterReload(this.material)
     for (const listener of this.listeners) listener()
   }
 
-  /**
-   * When the certificate file and the CA file expire, in milliseconds since the epoch. A file with several certificates
-   * expires with the earliest of them.
-   */
-  expiries(): { flag: string; time: number }[] {
-    const { certificate, authority } = this.settings
-    const chain = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
-    return authority === undefined ? [chain] : [chain, { flag: authority.flag, time: firstExpiry(this.authorities) }]
+  /** When the certificate file and the CA file expire. */
+  expiries(): FileExpiry[] {
+    return fileExpiries(this.settings, this.material)
   }
 
   /** Warns if all users of the machine have access to the key file. */
@@ -141,33 +131,4 @@ export class Credentials {
     const { flag, path } = this.settings.key
     if (isKeyOpenToAll) this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
   }
-
-  /** Warns of each certificate in use that expires soon or has expired. Repeats that once a day. */
-  private warnOfExpiry(): void {
-    const now = Date.now()
-    if (now - this.warnedOfExpiryAt < reminderMs) return
-
-    const { certificate, authority } = this.settings
-    const inUse = [
-      { file: certificate, x509: this.material.certificate },
-      ...this.material.intermediates.map((x509) => ({ file: certificate, x509 })),
-      ...this.material.authorities.map((x509) => ({ file: authority ?? certificate, x509 })),
-    ]
-
-    for (const { file, x509 } of inUse) {
-      if (!expiresSoon(x509, now)) continue
-      const days = daysLeft(x509, now)
-
-      this.warnedOfExpiryAt = now
-      const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
-      // An intermediate shares its file with the member's own certificate, so the message must say which one is meant.
-      const which = this.material.intermediates.includes(x509) ? `the CA ${subjectText(x509.subject)} in ` : ''
-      const message = `${which}${file.flag} ${file.path} ${when}`
-      this.log.warn(`${message}: renew it; no restart is needed (docs/operate/tls.md)`)
-    }
-  }
-}
-
-function firstExpiry(certificates: readonly X509Certificate[]): number {
-  return Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)))
 }

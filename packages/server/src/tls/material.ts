@@ -16,7 +16,7 @@ import {
   readRevoked,
   type ReadFile,
 } from './parse-files.ts'
-import type { Revocations } from './revocations.ts'
+import type { Revocations } from './revocation-lists.ts'
 
 /** The checked contents of one port's certificate, key, CA and revocation files. */
 export interface Material {
@@ -55,29 +55,23 @@ export function readMaterial(
     if (problem !== undefined) onOutOfDate(fileError(file, problem))
   }
 
-  // Read the member's own certificate and key. `cert`, `key` and `ca` are PEM texts, named as Node.js wants them.
+  // Read and check the member's own certificate. `cert`, `key` and `ca` are PEM texts, named as Node.js wants them.
   const { certificate: certificateFile, key: keyFile, authority: authorityFile } = settings
-  const cert = pemOf(read(certificateFile))
-  const chain = parseCertificateFile(certificateFile, cert)
+  const { cert, key, chain } = readKeyPair(certificateFile, keyFile, read)
   const [certificate] = chain
-  const key = pemOf(read(keyFile))
-  if (!certificate.checkPrivateKey(keyIn(key, keyFile)))
-    throw new CommandError(
-      `${keyFile.flag} ${keyFile.path} is not the key of ${certificateFile.flag} ${certificateFile.path}: use the key that was created with the certificate`,
-    )
-
   checkDates(certificateFile, certificate)
   checkPurposes(certificateFile, certificate, purposes)
   const problem = checkCertificate(certificate)
   if (problem !== undefined) throw fileError(certificateFile, problem)
 
-  // Read the CAs that the port trusts.
-  const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
-  const authorities =
-    authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
-
-  if (isPeerPort(settings, purposes) && authorityFile !== undefined)
-    checkTrustedByPeers(certificateFile, chain, authorityFile, authorities)
+  // Read the CAs that the port trusts, if it has a CA file.
+  let ca: string | undefined
+  let authorities: X509Certificate[] = []
+  if (authorityFile !== undefined) {
+    ca = pemOf(read(authorityFile))
+    authorities = readAuthorities(ca, authorityFile, checkDates)
+    if (isPeerPort(settings, purposes)) checkTrustedByPeers(certificateFile, chain, authorityFile, authorities)
+  }
 
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
   const revoked = readRevoked(settings.revocations, read)
@@ -87,6 +81,25 @@ export function readMaterial(
   } catch (error) {
     throw fileError(certificateFile, `cannot be used: ${messageOf(error)}`)
   }
+}
+
+/**
+ * Reads a certificate file and its key file, and throws unless they match. Returns both as PEM, and the certificates in
+ * the file as `chain`, which begins with the member's own.
+ */
+function readKeyPair(
+  certificateFile: NamedFile,
+  keyFile: NamedFile,
+  read: ReadFile,
+): { cert: string; key: string; chain: [X509Certificate, ...X509Certificate[]] } {
+  const cert = pemOf(read(certificateFile))
+  const chain = parseCertificateFile(certificateFile, cert)
+  const key = pemOf(read(keyFile))
+  if (!chain[0].checkPrivateKey(keyIn(key, keyFile)))
+    throw new CommandError(
+      `${keyFile.flag} ${keyFile.path} is not the key of ${certificateFile.flag} ${certificateFile.path}: use the key that was created with the certificate`,
+    )
+  return { cert, key, chain }
 }
 
 /**

@@ -5,7 +5,7 @@ import { CommandError, messageOf } from '../base/exit.ts'
 import { subjectText } from './certificates/subject.ts'
 import { readTlsFile } from './certificates/reading.ts'
 import type { NamedFile, TlsSettings } from '../config/tls/tls-settings.ts'
-import { readRevocations, type Revocations } from './revocations.ts'
+import { readRevocations, type Revocations } from './revocation-lists.ts'
 
 // Reads and parses single TLS files. Each error is a `CommandError` that names the flag and the file.
 

@@ -57,8 +57,9 @@ describe('a member whose own certificate', () => {
   })
 })
 
-// An application must not be able to connect as a member. If the peer port may trust an application's certificate, the
-// only difference is that a member's is valid for both usages: as a server and as a client.
+// A certificate's usages say whether it is valid for a TLS server, a TLS client, or both. An application needs only the
+// client usage. If its CA is below the peers' CA, the peer port trusts its certificate too. The port must then insist on
+// both usages, or the application could connect as a member.
 test("a peer needs both usages if the clients' CA may descend from the peers' CA", () => {
   // `companyCa(parent)` creates a CA below `parent`, or else a root.
   const root = companyCa()
@@ -67,13 +68,14 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
   const { settings, directory } = writeTlsFiles({ pair: { certificate: pem, key }, trustedCa: peerCa.pem })
   const certFile = settings.certificate.path
   const keyFile = settings.key.path
-  const trustedCaFile = join(directory, 'clients')
+  const clientCaFile = join(directory, 'clients')
+  // Both ports use TLS, and differ only in the CA that they trust.
   const config = configFor('m1', {
     listenClientUrls: 'https://127.0.0.1:2379',
     initialCluster: 'm1=https://127.0.0.1:2380',
     certFile,
     keyFile,
-    trustedCaFile,
+    trustedCaFile: clientCaFile,
     clientCertAuth: true,
     peerCertFile: certFile,
     peerKeyFile: keyFile,
@@ -85,7 +87,7 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
 
   /** Whether one usage is enough if the clients' CA was issued by `issuer`. */
   const acceptsOneUsage = (issuer: Certificate | undefined): boolean | undefined => {
-    writeFileSync(trustedCaFile, companyCa(issuer).pem)
+    writeFileSync(clientCaFile, companyCa(issuer).pem)
     const credentials = openCredentials(config, silent)
     credentials.close()
     return credentials.peers?.acceptsOneUsage

@@ -11,6 +11,14 @@ import { hostCheck, type CertificateCheck } from './name-checks.ts'
 
 // Opens the certificates for connections between members, and decides how another member's certificate must identify
 // it, so that an application cannot connect as a member.
+//
+// A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. An application needs
+// only the client usage, whereas a member acts as both toward its peers. The first row that applies decides:
+//
+//     Setup                                                           Another member's certificate needs
+//     A Byzantine engine, or our own certificate has a member name    the member's name
+//     A separate outgoing certificate, and `keepsClientsOut`          the member's host
+//     Anything else                                                   the member's host, and both usages
 
 /** The loaded certificates for connections between members, and the rules for accepting another member's. */
 interface PeerCredentials {
@@ -38,24 +46,19 @@ export function openPeerCredentials(
 ): PeerCredentials {
   const settings = config.tls.peers
 
-  // A peer certificate identifies its member either by name or by host. A Byzantine engine always requires names. Other
-  // engines require them if this member's own certificate has a name at startup. That is known only once it is read, so
-  // `needsName` may turn true below. `checkCertificate` reads the variable each time it runs, also at later reloads.
+  // Whether our own certificate has a name is known only once it is read, so `needsName` may turn true below. The check
+  // uses the current value each time. So after a start with a name, a reload refuses a certificate without one.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
 
-  // A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. A member acts as
-  // both toward its peers, so its certificate needs both usages, unless there is a separate one for outgoing
-  // connections.
+  // The port's certificate also needs the client usage, unless there is a separate one for outgoing connections.
   const outgoingSettings = settings?.outgoing && { ...settings, ...settings.outgoing }
   const usages = outgoingSettings ? (['server'] as const) : (['server', 'client'] as const)
   const peers = settings && new Credentials(settings, usages, checkCertificate, log, isRestart)
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
   const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
 
-  // An application's certificate must not let it connect as a member. If certificates have no member names, the only
-  // difference is that a member's has both usages. So even separate certificates then need both, unless the peer port
-  // keeps applications out in another way. `outgoing` has the same CA and allowed names as that port.
+  // The second and third rows of the table. `outgoing` has the same CA and allowed names as the peer port.
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) {
     mustHaveBothUsages(peers)
@@ -77,9 +80,11 @@ function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined
     const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
     if (isSameOrIssuedByPeerCa) return true
 
-    // The clients' CA could still descend from the peers' CA through other CAs. It does not if the two are siblings
-    // with the same issuer. Otherwise look for its issuer in the clients' CA file. An issuer in the file gets this same
-    // check, but one that is missing could lead anywhere.
+    // The clients' CA could still descend from the peers' CA through other CAs. That depends on its issuer:
+    //
+    // - If it is also the issuer of the peers' CA, the two are siblings, and neither descends from the other.
+    // - If it is in the clients' CA file, as a root always is, it gets this same check in its own turn.
+    // - Otherwise it is unknown, and could be below the peers' CA.
     const isIssuerInFile = clientCas.some(({ subject }) => subject === clientCa.issuer)
     return clientCa.issuer !== peerCa.issuer && !isIssuerInFile
   }

@@ -8,7 +8,7 @@ import { revocationLists } from '../../test/fixtures/certificates.ts'
 import { ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
 import { acceptAny, authority, checkTwice, writeTlsFiles } from '../../test/fixtures/tls/tls-files.ts'
 import { Credentials } from './credentials.ts'
-import { readRevocations } from './revocations.ts'
+import { readRevocations } from './revocation-lists.ts'
 import type { TlsSettings } from '../config/tls/tls-settings.ts'
 
 // `--client-crl-file` names certificate revocation lists, which are parsed at startup and reloaded like the other TLS

@@ -1,5 +1,5 @@
 import { compareSync, hashSync } from 'bcryptjs'
-import type { PasswordAnswer, PasswordTask } from './passwords.ts'
+import type { PasswordAnswer, PasswordTask } from './password-threads.ts'
 
 /**
  * Returns a new bcrypt hash if the task has none, and otherwise whether the password matches the task's hash. It runs

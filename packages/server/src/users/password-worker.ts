@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads'
 import { runPasswordTask } from './password-task.ts'
-import type { PasswordTask } from './passwords.ts'
+import type { PasswordTask } from './password-threads.ts'
 
 // Passwords are hashed in this thread, so that bcrypt does not block the member's event loop.
 

@@ -1,22 +1,7 @@
 import { createHash } from 'node:crypto'
-import { availableParallelism } from 'node:os'
-import { extname } from 'node:path'
-import { Worker } from 'node:worker_threads'
 import { isError } from 'synod/internal/core'
-import { threadProgram } from '../base/thread-programs.ts'
 import { dummyHash, isPasswordHash } from './bcrypt-hash.ts'
-
-/** Hashes a password, or compares it with a hash. */
-export interface PasswordTask {
-  readonly password: string
-  /** The hash to compare with, or undefined to hash the password. */
-  readonly hash: string | undefined
-  /** bcrypt's work factor for a new hash. Each step doubles the work. */
-  readonly cost: number
-}
-
-/** The new hash, or whether the password matches. */
-export type PasswordAnswer = string | boolean
+import { asError, PasswordThreads, type PasswordAnswer, type PasswordTask } from './password-threads.ts'
 
 /**
  * The most memory that waiting calls may hold, which is enough for about 30,000. There must be a limit, because any
@@ -25,9 +10,6 @@ export type PasswordAnswer = string | boolean
 const waitingBytesMax = 64 * 1024 * 1024
 /** Roughly the memory of a waiting call, without its name and password. */
 const callBytes = 2048
-
-/** One core is left to the member's event loop. */
-const threadsMax = Math.max(1, Math.min(availableParallelism() - 1, 8))
 
 /** The client's call that needs the result. It is cancelled if the client gives up. */
 interface Requester {
@@ -55,13 +37,16 @@ interface Job {
 export class PasswordsClosed extends Error {}
 
 /**
- * Hashes and checks passwords with bcrypt, as etcd does, in threads that start on demand. Simultaneous logins with the
- * same name and password share one check, so a fleet of clients that restarts at once waits for a single hash.
+ * Hashes and checks passwords with bcrypt, as etcd does. The work is queued as jobs, which run in other threads.
+ * Simultaneous logins with the same name and password share one job, so a fleet of clients that restarts at once waits
+ * for a single hash.
  */
 export class Passwords {
   private readonly cost: number
-  /** Each thread with its current job, or undefined if it is idle. */
-  private readonly threads = new Map<Worker, Job | undefined>()
+  private readonly threads = new PasswordThreads<Job>((job, result) => {
+    if (job !== undefined) this.finish(job, result)
+    this.dispatch()
+  })
   /** Running and queued jobs by their key. */
   private readonly jobs = new Map<string, Job>()
   /** The jobs that no thread has taken yet, oldest first. */
@@ -165,27 +150,22 @@ export class Passwords {
   /** Hands queued jobs to threads, oldest first. */
   private dispatch(): void {
     for (const job of this.queue) {
-      const idle = [...this.threads.keys()].find((thread) => this.threads.get(thread) === undefined)
-      if (idle === undefined && this.threads.size >= threadsMax) return
+      if (!this.threads.canTakeJob) return
 
       this.dropCancelled(job)
-      const wasStillQueued = this.queue.delete(job)
-      // If all of the job's calls were cancelled, `dropCancelled` has already removed it.
-      if (!wasStillQueued) continue
+      if (job.waiters.size === 0) continue
 
+      this.queue.delete(job)
       try {
-        const thread = idle ?? this.startThread()
-        this.threads.set(thread, job)
-        thread.postMessage(job.task, [])
+        this.threads.run(job)
       } catch (error) {
         this.finish(job, asError(error))
       }
     }
   }
 
-  /** Gives the result to every call that waits for the job. `job` is undefined if an idle thread has failed. */
-  private finish(job: Job | undefined, result: PasswordAnswer | Error): void {
-    if (job === undefined) return
+  /** Gives the result to every call that waits for the job. */
+  private finish(job: Job, result: PasswordAnswer | Error): void {
     this.jobs.delete(job.key)
     for (const { bytes, resolve, reject } of job.waiters) {
       this.waitingBytes -= bytes
@@ -194,42 +174,11 @@ export class Passwords {
     }
   }
 
-  private startThread(): Worker {
-    const thread = new Worker(threadProgram(passwordProgram()))
-    const onResult = (result: PasswordAnswer | Error): void => {
-      // Ignore a thread that was already removed, by `close` or because it failed: `exit` follows `error`.
-      if (!this.threads.has(thread)) return
-
-      this.finish(this.threads.get(thread), result)
-      if (isError(result)) this.threads.delete(thread)
-      else this.threads.set(thread, undefined)
-      this.dispatch()
-    }
-
-    thread.on('message', onResult)
-    thread.on('error', (error) => onResult(asError(error)))
-    thread.on('exit', () => onResult(new Error('the password hashing thread has exited')))
-    // The thread must not keep the process alive. This comes last, because adding a message listener would undo it.
-    thread.unref()
-    return thread
-  }
-
   /** Rejects all waiting and later calls with `PasswordsClosed`. */
   async close(): Promise<void> {
     this.isClosed = true
     this.queue.clear()
     for (const job of this.jobs.values()) this.finish(job, new PasswordsClosed())
-    const threads = [...this.threads.keys()]
-    this.threads.clear()
-    await Promise.all(threads.map(async (thread) => thread.terminate()))
+    await this.threads.close()
   }
-}
-
-/** The worker's file. It has the same extension as this module, which differs between the source and the builds. */
-export function passwordProgram(): URL {
-  return new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
-}
-
-function asError(error: unknown): Error {
-  return isError(error) ? error : new Error(String(error))
 }

@@ -9,9 +9,16 @@ import { mockResult, withScriptedMember } from '../fixtures/connect/scripted-mem
 test('a command in doubt is repeated with the same numbers', async () => {
   await withScriptedMember({ steps: ['expired', 'drop', 'no-leader', 'ok'] }, async ({ commands }, attempts) => {
     expect(await commands.add('')).toBe(mockResult)
-    // Each attempt has `since`, a count of applied commands before which no attempt was applied. After the rejection
-    // `expired`, the client renews that count. After the `drop`, an attempt may have been applied, so the count stays.
-    expect(attempts).toMatchObject([0, 1, 1, 1].map((since) => ({ sequence: 1, since })))
+    // With `since`, an attempt tells the members that the command was not among the first `since` that they applied.
+    // The mock reports one more applied command after each attempt.
+    expect(attempts).toMatchObject([
+      { sequence: 1, since: 0 },
+      // The rejection `expired` shows that the command was not applied, so the client may use the latest count.
+      { sequence: 1, since: 1 },
+      // After the `drop`, the command may have been applied, so the count must not change any more.
+      { sequence: 1, since: 1 },
+      { sequence: 1, since: 1 },
+    ])
   })
 })
 

@@ -3,9 +3,14 @@ import { expect, test } from 'vitest'
 import type { World } from '../../src/simulation/world.ts'
 import { connectThroughLiars, startWithLiars } from '../fixtures/connect/cluster-with-liars.ts'
 import { checkEntries, Observations } from '../fixtures/connect/journal-observations.ts'
-import { pick } from '../fixtures/liars.ts'
-import { hostOf, withJournal } from '../fixtures/signed-journal.ts'
-import type { JournalClient, JournalCluster } from '../fixtures/signed-journal.ts'
+import {
+  callExpectingOutcomes,
+  callUntil,
+  injectFaultsUntil,
+  readEvents,
+} from '../fixtures/connect/journal-workload.ts'
+import { withJournal } from '../fixtures/signed-journal.ts'
+import type { JournalCluster } from '../fixtures/signed-journal.ts'
 
 // Goal: f Byzantine members ("liars") can neither mislead nor stop a client with `signing`. Method: Alice and Bob
 // append entries to a simulated PBFT journal, count them and subscribe. Set LIAR_SEEDS to run more seeds. A set of
@@ -13,46 +18,6 @@ import type { JournalClient, JournalCluster } from '../fixtures/signed-journal.t
 
 const authors = ['alice', 'bob']
 const callersPerAuthor = 2
-const calmRounds = 8
-const faultTypes = ['crash', 'power-failure', 'pause', 'partition', 'half-open', 'drop-outgoing'] as const
-
-/** Collects the events until the client is closed. An error counts as the last one. */
-async function readEvents(client: JournalClient, events: unknown[]): Promise<void> {
-  try {
-    for await (const { event } of client.subscribe()) events.push(event)
-  } catch (error) {
-    events.push(error)
-  }
-}
-
-/** Makes a few random calls, each of which must get its outcome. */
-async function callCalmly(observations: Observations, author: string, client: JournalClient): Promise<void> {
-  for (let round = 0; round < calmRounds; round++) {
-    const failure = await observations.call(author, client)
-    expect(failure, 'a call failed while only the liars misbehaved').toBeUndefined()
-    await sleep(100 * Math.random())
-  }
-}
-
-/** Makes random calls until the time `end`, and aborts some of them almost at once. */
-async function callUntil(end: number, observations: Observations, author: string, client: JournalClient) {
-  while (performance.now() < end) {
-    const options = Math.random() < 0.15 ? { signal: AbortSignal.timeout(Math.floor(15 * Math.random())) } : {}
-    await observations.call(author, client, options)
-    await sleep(1500 * Math.random())
-  }
-}
-
-/** Injects random faults into the correct members and their links. The clients' host is called `test`. */
-async function injectFaultsUntil(end: number, world: World, correct: string): Promise<void> {
-  while (performance.now() < end) {
-    const type = pick(faultTypes)
-    const duration = Math.ceil(3000 * Math.random())
-
-    world.inject(type, hostOf(pick(correct)), type === 'drop-outgoing' ? { duration, peer: 'test' } : { duration })
-    await sleep(3000 * Math.random())
-  }
-}
 
 interface Setup {
   readonly members: string
@@ -62,8 +27,9 @@ interface Setup {
 }
 
 async function scenario(world: World, cluster: JournalCluster, { members, liars, faultsMs }: Setup): Promise<void> {
+  // `conspiracy` stands for the liars, who act together. `conspiracy.correct` names the other members.
   const conspiracy = await startWithLiars(cluster, members, liars)
-  // This makes the random calls, and records their responses.
+  // This records the response to each call of the authors. Each author has one client, which several callers share.
   const observations = new Observations()
   const clients = authors.map((author) => ({
     author,
@@ -79,7 +45,7 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   await reader.commands.reflect('subscribed')
 
   // First, only the liars misbehave.
-  await Promise.all(callers.map(async ({ author, client }) => callCalmly(observations, author, client)))
+  await Promise.all(callers.map(async ({ author, client }) => callExpectingOutcomes(observations, author, client)))
 
   // Then correct members and links fail too, and callers give up.
   const end = performance.now() + faultsMs
@@ -121,9 +87,11 @@ test.each(seeds)('one liar misleads no client while correct members and links fa
   await expectTrueResponses(seed, { members: 'abcd', liars: 'abcd'.charAt((seed - 1) % 4), faultsMs: 6000 })
 })
 
-// Seven members are slow to simulate, so only the seeds 1, 9, 17 and so on run, and alternate between two pairs of
-// liars. With seed 1, which runs by default, only the liars misbehave.
-test.each(seeds.filter((seed) => seed % 8 === 1))('two liars among seven mislead no client (seed %i)', async (seed) => {
+// Seven members are slow to simulate, so only every eighth seed runs: 1, 9, 17 and so on. The liars alternate between
+// two pairs. With seed 1, which runs by default, only the liars misbehave.
+const everyEighthSeed = seeds.filter((seed) => seed % 8 === 1)
+
+test.each(everyEighthSeed)('two liars among seven mislead no client (seed %i)', async (seed) => {
   await expectTrueResponses(seed, {
     members: 'abcdefg',
     liars: seed % 16 === 1 ? 'ac' : 'fg',

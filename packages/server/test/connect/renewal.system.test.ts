@@ -1,52 +1,21 @@
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
-import { connect, replicate, type ReplicateTls, type TlsFiles } from 'synod'
+import { connect, replicate, type ReplicateTls } from 'synod'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestAuthority } from '../fixtures/certificates.ts'
+import { CertificateHolder, newFolder } from '../fixtures/connect/certificate-holder.ts'
 import { machine, rejected } from '../fixtures/ledger.ts'
 import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
-import { temporaryFolder } from '../fixtures/processes.ts'
 
-// Goal: renewed certificates take effect without a restart. Method: a real member and a client whose files are
-// replaced. In a certificate's description, `members` are the member names in it, and `from` and `to` its validity in
-// days from now.
+// Goal: renewed certificates take effect without a restart. Method: a real member and a client, each with the TLS files
+// and the log of a `CertificateHolder`, whose `write` replaces the files. In a certificate's description, `members` are
+// the member names in it, and `from` and `to` its validity in days from now.
 
 /** Returns a new certificate with its key and its CA. */
 function issue(authority: TestAuthority, wanted: Parameters<TestAuthority['issue']>[0]): ReplicateTls {
   const { certificate: cert, key } = authority.issue(wanted)
   return { cert, key, ca: authority.pem }
-}
-
-/** Creates a folder that is removed after the test. */
-function newFolder(): string {
-  const folder = temporaryFolder()
-  onTestFinished(() => folder[Symbol.dispose]())
-  return folder.path
-}
-
-/** A folder with certificates, and the log of the process that uses them. */
-class CertificateHolder {
-  readonly files: TlsFiles
-  readonly lines: string[] = []
-  private readonly record = (line: string): void => void this.lines.push(line)
-  readonly log = { debug: (): void => undefined, info: this.record, warn: this.record, error: this.record }
-
-  constructor(contents: ReplicateTls) {
-    const folder = newFolder()
-    this.files = { certFile: join(folder, 'crt'), keyFile: join(folder, 'key'), caFile: join(folder, 'ca') }
-    this.write(contents)
-  }
-
-  write({ cert, key, ca }: ReplicateTls): void {
-    writeFileSync(this.files.certFile, cert)
-    writeFileSync(this.files.keyFile, key)
-    writeFileSync(this.files.caFile, ca)
-  }
-
-  readonly logged = (): string => this.lines.join('\n')
 }
 
 /** Returns the serial number of the certificate that the port presents. */

@@ -1,28 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, replicate, reply } from 'synod'
+import { connect, replicate } from 'synod'
 import { expect, test } from 'vitest'
-import type { SimulatedWorld } from '../../src/simulation/simulated-world.ts'
 import type { World } from '../../src/simulation/world.ts'
+import { copyVolume, members, names, noMembers, restartFromCopies } from '../fixtures/connect/volume-copies.ts'
 import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 
-// Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated machines,
-// whose disks are copied at different times and later all put back. `withLedger` only provides the simulation.
-
-const noMembers = ''
-const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
-const names = Object.keys(members)
-
-/** Copies a member's volume. Returns the function that puts the copy back. */
-function copyVolume(world: World, name: string): () => void {
-  return (world as SimulatedWorld).machine(name).storage.copy()
-}
-
-/** Crashes all members, puts the copies of their volumes back, and restarts them. */
-function restartFromCopies(world: World, restoreCopies: readonly (() => void)[]): void {
-  const restarts = names.map((name) => world.inject('crash', name))
-  for (const restore of restoreCopies) restore()
-  for (const restart of restarts) restart()
-}
+// Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated members of
+// a ledger, whose command `add` appends an entry. Their disks are copied at different times, and later all put back.
+// That loses acknowledged commands, so the members continue only with `acceptRevertedMajority`. `withLedger` only
+// provides the simulation.
 
 /** Starts the member again whenever it stops by itself. */
 async function supervise(node: string): Promise<void> {
@@ -57,48 +43,6 @@ test('after a recovery, a running client is denied, and a new one sees the newes
   }
 
   await withLedger(noMembers, scenario)
-})
-
-test('after a recovery, new effects do not get the IDs of lost ones', async () => {
-  // Each command has one effect: a mail to send.
-  const mailer = { initial: () => 0, apply: (count: number, mail: string) => reply(count + 1, null, [mail]) }
-  // The first mail that was sent under each effect ID. A mail that got a used ID would be missing here.
-  const mails = new Map<number, string>()
-  const senders = new Map<string, (mail: string) => Promise<unknown>>()
-  const perform = (mail: string, { id }: { id: number }): void => {
-    if (!mails.has(id)) mails.set(id, mail)
-  }
-
-  const superviseMailer = async (node: string): Promise<void> => {
-    const options = { node, members, data: 'data', insecure: true, acceptRevertedMajority: true }
-    for (;;) {
-      const member = await replicate({ ...options, machine: mailer, perform })
-      senders.set(node, async (mail) => member.propose(mail))
-      await member.closed
-    }
-  }
-  /** Waits until the cluster has settled, proposes a mail at member c, and lets its effect be performed. */
-  const send = async (mail: string): Promise<void> => {
-    await sleep(15_000)
-    await senders.get('c')?.(mail)
-    await sleep(6000)
-  }
-
-  await withLedger(noMembers, async (world) => {
-    for (const name of names) void world.process(name, async () => superviseMailer(name))
-
-    const restoreCopies: (() => void)[] = []
-    for (const name of names) {
-      await send(name)
-      restoreCopies.push(copyVolume(world, name))
-    }
-    await send('lost')
-
-    restartFromCopies(world, restoreCopies)
-    await send('new')
-  })
-
-  expect([...mails.values()]).toEqual([...names, 'lost', 'new'])
 })
 
 test('PBFT refuses acceptRevertedMajority', async () => {

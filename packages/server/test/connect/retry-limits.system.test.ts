@@ -10,22 +10,27 @@ import { rejected, unknown } from '../fixtures/ledger.ts'
 //
 // A call is `rejected(code)` if it was certainly not applied, and `unknown(code)` if it may have been.
 
-/** The client gives up after losing five connections. */
 const fiveDrops = Array.from({ length: 5 }, () => 'drop')
-/** Two attempts can be open at once, so the sixth is sent before the fifth connection is lost. */
 const sixFreezes = Array.from({ length: 6 }, () => 'freeze')
 
-// `command` and `query` are the outcomes of each kind of call. A query changes nothing, so its outcome is never
-// unknown. While two silent members have the call, the client sends no third attempt until it closes their connections.
+// Each case is tried with a command and with a query. A query changes nothing, so its outcome is never unknown.
+const succeeds = { command: mockResult, query: mockResult }
+const givesUp = { command: unknown('disconnected'), query: rejected('unreachable') }
+
 test.each([
-  { steps: ['slow', 'slow'], timeout: 30_000, command: mockResult, query: mockResult },
-  { steps: ['slow', 'hold'], timeout: 30_000, command: mockResult, query: mockResult },
-  { steps: ['freeze', 'ok'], timeout: 3000, command: mockResult, query: mockResult },
+  // The client makes a second attempt if the first is silent, and takes a result from either.
+  { steps: ['slow', 'slow'], timeout: 30_000, ...succeeds },
+  { steps: ['slow', 'hold'], timeout: 30_000, ...succeeds },
+  { steps: ['freeze', 'ok'], timeout: 3000, ...succeeds },
+  // The second attempt is rejected, but the first may have applied the command.
   { steps: ['freeze', 'invalid'], timeout: 3000, command: unknown('disconnected'), query: rejected('invalid') },
-  { steps: ['freeze', 'freeze'], timeout: 30_000, command: unknown('disconnected'), query: rejected('unreachable') },
-  { steps: ['freeze', 'freeze', 'ok'], timeout: Infinity, command: mockResult, query: mockResult },
-  { steps: sixFreezes, timeout: Infinity, command: unknown('disconnected'), query: rejected('unreachable') },
-  { steps: fiveDrops, timeout: Infinity, command: unknown('disconnected'), query: rejected('unreachable') },
+  // A third attempt must wait until the client closes the two silent connections. The first call times out before that.
+  { steps: ['freeze', 'freeze'], timeout: 30_000, ...givesUp },
+  { steps: ['freeze', 'freeze', 'ok'], timeout: Infinity, ...succeeds },
+  // The client gives up after losing five connections. Two silent attempts can be open at once, so a sixth is sent
+  // before the fifth connection is lost.
+  { steps: fiveDrops, timeout: Infinity, ...givesUp },
+  { steps: sixFreezes, timeout: Infinity, ...givesUp },
 ])(
   'a call that silences or crashes members is repeated within bounds: $steps',
   async ({ steps, timeout, ...expected }) => {
@@ -51,8 +56,9 @@ test.each([
   { leaders: ['a', 'b', 'c'], attempts: 2, outcome: unknown('abandoned') },
   { leaders: ['a', 'a', 'a'], attempts: 3, outcome: mockResult },
 ])('a command that only leaders run is abandoned once two leaders were lost: $leaders', async (expected) => {
-  const statusAfter = (attempts: number): Head => {
-    const leader = expected.leaders[attempts]
+  // On each new connection, the mock introduces itself as the next leader.
+  const statusAfter = (attemptsSoFar: number): Head => {
+    const leader = expected.leaders[attemptsSoFar]
     return { member: leader, leader, runsOnLeader: true }
   }
   const script = { steps: ['drop', 'drop', 'ok'], timeout: 30_000, statusAfter }

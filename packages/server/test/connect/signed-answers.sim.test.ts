@@ -10,37 +10,36 @@ import { connectAs } from '../fixtures/signed-journal.ts'
 // answer to the latter, including the "overview" from which a client learns the cluster's voters.
 
 test('an overview that arrives after a newer one does not bring a removed member back', async () => {
+  // Between these two log indexes, e has replaced d.
   const oldState = { voters: 'abcd', index: 1 }
   const newState = { voters: 'abce', index: 2 }
   const heldBack: (() => void)[] = []
 
-  const holdBackOldOverview: Script = (member, asked) => {
-    heldBack.push(() => answerQueries(member, asked, { state: oldState }))
-  }
-  const sendNewOverview: Script = (member, asked) => answerQueries(member, asked, { state: newState })
-  const answerFromCAndD: Script = (member, asked) => {
-    if (member === 'c' || member === 'd') answerQueries(member, asked, { state: oldState })
-  }
-
-  let onQueries = holdBackOldOverview
+  let phase: 'delay the old overview' | 'send the new overview' | 'only c and d answer' = 'delay the old overview'
   const script: Script = (member, asked) => {
-    if (asked.question.about === 'queries') onQueries(member, asked)
+    if (asked.question.about !== 'queries') return
+    const answerWith = (state: typeof oldState): void => answerQueries(member, asked, { state })
+
+    if (phase === 'delay the old overview') heldBack.push(() => answerWith(oldState))
+    else if (phase === 'send the new overview') answerWith(newState)
+    else if (member === 'c' || member === 'd') answerWith(oldState)
   }
 
   await withMocks(script, async () => {
+    // The client's first call asks for an overview.
     const client = connectAs('alice', 'abcd', { timeout: 1000 })
     const first = client.queries.count()
     await sleep(100)
 
     // Each subscription asks for an overview, so the client learns that e has replaced d. Then the old one arrives.
-    onQueries = sendNewOverview
+    phase = 'send the new overview'
     client.subscribe()
     await sleep(50)
     for (const send of heldBack) send()
     await first
 
     // The removed member's signature does not count, so these two answers are not enough.
-    onQueries = answerFromCAndD
+    phase = 'only c and d answer'
     await expect(client.queries.count()).rejects.toMatchObject(rejected('no-leader'))
   })
 })

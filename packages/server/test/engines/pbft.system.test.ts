@@ -22,7 +22,7 @@ test('a PBFT cluster serves clients, lets no member act alone, and survives the 
   const removed = await runHere(['member', 'remove', 'm4', '--endpoints', cluster.member(1).url])
   expect(removed.stderr).toMatch(/names 1 of the members, and 3 of 4 must consent to this change/)
 
-  // Leadership passes in the order of the members' IDs, so it cannot skip a member.
+  // Leadership passes in the order of the members' IDs, so an attempt to skip a member is refused.
   const primary = await cluster.leader()
   const inTurn = cluster.members.toSorted((a, b) => (a.id < b.id ? -1 : 1))
   const primaryPosition = inTurn.indexOf(cluster.member(primary))
@@ -43,7 +43,7 @@ test('a PBFT cluster serves clients, lets no member act alone, and survives the 
 })
 
 // The primary requests the next view as it stops gracefully. After its restart, it is in that view while the others are
-// still in the old one.
+// still in the old one. It becomes ready only once they agree on a view, and no client's write prompts them to.
 test('a former primary finds a leader again though no client writes', async () => {
   const cluster = await startCluster(4, { engine: 'pbft' })
   const primary = await cluster.leader()
@@ -64,7 +64,7 @@ test('a member joins with the consent of the others and survives a restart, and 
   const cluster = await startCluster(4, { engine: 'pbft', electionTimeout: 2000, heartbeatInterval: 100 })
   const endpoints = ['--command-timeout', '60s', '--endpoints', cluster.members.map(({ url }) => url).join(',')]
 
-  // Reserve a name and ports for member 5, create its signing key, and get the flags that name its key files.
+  // Add member 5. `plan` reserves its name and ports. `signingKeys` creates its key, and `keys` are the flags for that.
   const added = await cluster.plan()
   const { name, peerUrl } = added
   const keyFlagsOf = cluster.signingKeys()
@@ -73,6 +73,7 @@ test('a member joins with the consent of the others and survives a restart, and 
   const result = await runHere([...add, ...endpoints])
   expect(result.stderr + result.stdout).toMatch(/--engine=pbft .*--signing-key-file=/)
 
+  // It starts and accepts writes, also after a restart.
   const initialCluster = cluster.members.map((member) => `${member.name}=${member.peerUrl}`).join(',')
   await added.start({ initialCluster, initialClusterState: 'existing', ...keys })
   const canWrite = async (): Promise<boolean> => 'header' in (await cluster.ask(5, 'KV/Put', { key, value: key }))
@@ -82,6 +83,7 @@ test('a member joins with the consent of the others and survives a restart, and 
   await added.start()
   await cluster.until(canWrite)
 
+  // Member 2 is removed and halts, and the others go on.
   const removed = await runHere(['member', 'remove', 'm2', ...endpoints])
   expect(removed, removed.stderr).toMatchObject({ code: 0, stdout: expect.stringMatching(/is removed/) })
   await cluster.until(async () => cluster.member(2).halted?.code === 'removed')

@@ -41,15 +41,17 @@ test.each([
     expect(response.length).toBeGreaterThan(1_500_000)
     received++
   })
+  // A PutRequest in protobuf: the tag of the field `key`, the length 1, and "a".
   const putOfKeyA = Uint8Array.of(0x0a, 1, 0x61)
   const receivedBeforePut = channel.unary('/etcdserverpb.KV/Put', putOfKeyA).then(() => received)
 
-  // Count the responses that the member has built, but whose calls have not ended yet.
+  // The member builds a response only when the previous one has been read, so there is never more than one in memory.
   const counts = node.grpc.counters.methods.find(({ path }) => path.endsWith(`KV/${method}`))
-  const unread = (): number => (counts?.messagesSent ?? 0) - (counts?.handled[grpcCodes.ok] ?? 0)
-  const peakUnread = await peakDuring(unread, Promise.all(reads))
-
+  const responsesBuilt = (): number => counts?.messagesSent ?? 0
+  const callsEnded = (): number => counts?.handled[grpcCodes.ok] ?? 0
+  const peakUnread = await peakDuring(() => responsesBuilt() - callsEnded(), Promise.all(reads))
   expect(peakUnread).toBe(1)
+
   // The put was sent after all eight reads, but has finished before half of them.
   expect(await receivedBeforePut).toBeLessThan(4)
 

@@ -7,7 +7,9 @@ import { key, memberAt, put, startCluster, type Release } from '../fixtures/etcd
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { importNextRelease } from '../fixtures/next-release.ts'
 
-// The cluster level says which operations the members may put in the log. This release supports levels up to 2.
+// The cluster level says which operations the members may put in the log. This release supports levels up to 2. A member
+// that is asked for an operation of a higher level first logs a `raiseLevel`, provided that all members support that
+// level. From then on, an older release can no longer read the data.
 //
 // Goal: this release is ready for a further level. Method: real members run this release, or a "next release": a copy
 // of it that has level 3. `startCluster` starts one member for each given release, at level 2. `member.start` restarts
@@ -62,6 +64,7 @@ test('a request without permission does not raise the level', async () => {
   expect(member.local.store.level).toBe(2)
 })
 
+// The raise stays in the log if snapshots are rare. If they are frequent, a few puts move it into a snapshot.
 test.each([
   { place: 'its log', snapshotCount: 100_000, puts: 0 },
   { place: 'its snapshot', snapshotCount: 5, puts: 20 },
@@ -70,7 +73,7 @@ test.each([
   const directory = member.options.dataDir
   const snapshots = (): string[] => readdirSync(directory).filter((name) => /^(snapshot|increment)-\d/.test(name))
 
-  // Raise the level. In the second case, keep writing until a snapshot includes the raise.
+  // Raise the level.
   await member.submit(touch)
   const raisedAt = member.local.applied()
   for (let i = 0; i < puts; i++) await member.submit(put)
@@ -99,11 +102,15 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   await expect.poll(() => faulty.supportedLevels()).toBe('2 3 3 3')
   const { revision } = faulty.local.store
 
-  // The faulty member skips the proposer's checks: it proposes raises directly, and then a `touch` in its encoded form.
+  // A faulty member can skip the checks that come before a proposal, so each member must check again when it applies an
+  // entry. First, it proposes raises that not all members support.
   expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
-  // Two bytes for the type of operation, and then the key with its length.
-  const encodedTouch = Uint8Array.of(0x1f, 200, key.length, 0, 0, 0, ...key)
+
+  // Then it puts a `touch` directly into the log, without a raise. The member that is behind must keep working.
+  const typeOfTouch = [0x1f, 200]
+  const keyLength = [key.length, 0, 0, 0]
+  const encodedTouch = Uint8Array.of(...typeOfTouch, ...keyLength, ...key)
   const touched = await new Promise((resolve) =>
     faulty.local.replica.submit(encodedTouch, { applied: resolve, failed: resolve, readable: () => {} }),
   )

@@ -1,38 +1,12 @@
 import protobuf from 'protobufjs'
-import descriptor from 'protobufjs/ext/descriptor/index.js'
-import { expect, onTestFinished, test } from 'vitest'
-import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { expect, test } from 'vitest'
+import { partsOf, reflect, reflectedApi } from '../fixtures/etcd/reflection-client.ts'
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { methods } from '../fixtures/reference.ts'
-import { startedNode } from '../fixtures/started-node.ts'
-import type { Json } from '../conformance/transcript.ts'
 
-// Goal: a tool can discover the whole API through reflection. Method: a third-party descriptor reader builds the API
-// from the responses, and it is compared with the one that the tests use.
-
-/** Sends the requests on one reflection stream, and returns their responses. */
-async function reflect(...requests: Json[]): Promise<Json[]> {
-  const node = await startedNode()
-  const client = new EtcdClient(node.port)
-  onTestFinished(() => client.close())
-  const stream = client.stream('ServerReflection/ServerReflectionInfo')
-
-  const responses: Json[] = []
-  for (const request of requests) {
-    stream.send(request)
-    responses.push((await stream.next()) as Json)
-  }
-
-  stream.closeSend()
-  expect(await stream.next()).toMatchObject({ code: grpcCodes.ok })
-  return responses
-}
-
-/** The encoded file descriptors in a response. */
-function filesOf(response: Json): Uint8Array[] {
-  const { fileDescriptorResponse } = response as { fileDescriptorResponse: { fileDescriptorProto: string[] } }
-  return fileDescriptorResponse.fileDescriptorProto.map((encoded) => Buffer.from(encoded, 'base64'))
-}
+// Goal: a tool can discover the whole API through reflection. Method: `reflect` sends requests to a new server, and
+// returns the responses. `reflectedApi` builds the whole API from such responses, with the third-party protobufjs. It is
+// compared with `methods`, the reference definition of the API that all tests use.
 
 /** protobufjs changes the names that it reads from a text, and not those from a descriptor. */
 function camelCase(name: string): string {
@@ -51,39 +25,6 @@ function fieldsOf(type: protobuf.Type): unknown {
       oneof: camelCase(partOf?.name ?? ''),
     }))
     .toSorted((a, b) => a.id - b.id)
-}
-
-/** Splits a path such as `/etcdserverpb.KV/Put`. */
-function partsOf(path: string): { service: string; method: string } {
-  const [, service = '', method = ''] = path.split('/')
-  return { service, method }
-}
-
-/** Asks for the files of all services, by every kind of name, and builds the API that they describe. */
-async function reflectedApi(): Promise<protobuf.Root> {
-  const responses = await reflect(
-    { fileContainingSymbol: 'etcdserverpb.KV' },
-    { fileContainingSymbol: 'v3lockpb.LockRequest' },
-    { fileContainingSymbol: 'v3electionpb.Election.Observe' },
-    { fileByFilename: 'grpc.health.v1.proto' },
-    { fileByFilename: 'grpc.reflection.v1.proto' },
-    ...methods.map(({ path }) => ({ fileContainingSymbol: partsOf(path).service })),
-  )
-  // Several responses contain the same file.
-  const filesByContent = new Map(
-    responses.flatMap(filesOf).map((bytes) => [Buffer.from(bytes).toString('latin1'), bytes]),
-  )
-
-  // Encode the files as a `FileDescriptorSet`, which repeats them in its field 1. The wire type 2 stands for bytes.
-  const set = protobuf.Writer.create()
-  const fileFieldTag = (1 << 3) | 2
-  for (const bytes of filesByContent.values()) set.uint32(fileFieldTag).bytes(bytes)
-
-  // The extension of protobufjs adds this function, without a type.
-  const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor: (set: object) => protobuf.Root }
-  const root = fromDescriptor(descriptor.FileDescriptorSet.decode(set.finish()))
-  root.resolveAll()
-  return root
 }
 
 test('every service is listed', async () => {

@@ -11,6 +11,14 @@ import { clientFlags, grownNames, startCluster, type Cluster } from '../fixtures
 // secret. Method: one test, at the end of the file, takes a cluster of real processes through the phases below.
 // `runHere` runs a `synod` command in this process, `run` runs one in its own, and `synod` starts one in the
 // background.
+//
+// The cluster starts with the members a, b and c, and `grownNames` also has d. `cluster.reload()` makes the members load
+// their TLS files again. These folders are below `cluster.path`:
+//
+//     made/         the output of `synod certificates create`: the CA, and the files of each member and client
+//     next/         the same for the second CA
+//     certs/NAME/   the copies that a member uses
+//     data/NAME/    a member's data directory
 
 /** The value of every put, which must appear in no log. */
 const secret = 'marker-4f1c9e'

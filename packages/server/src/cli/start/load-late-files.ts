@@ -4,7 +4,7 @@ import { CachedBundle } from '../code-cache/cached-bundle.ts'
 import { isExecutable } from '../../base/package-files.ts'
 import { retainThreadProgram } from '../../base/thread-programs.ts'
 import { builtSite } from '../../http/site.ts'
-import { passwordProgram } from '../../users/passwords.ts'
+import { passwordProgram } from '../../users/password-threads.ts'
 
 /**
  * The installed program is a bundle of several files, some of which a member reads only when it first needs them. By

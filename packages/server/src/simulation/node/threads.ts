@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { runPasswordTask } from '../../users/password-task.ts'
-import type { PasswordAnswer, PasswordTask } from '../../users/passwords.ts'
+import type { PasswordAnswer, PasswordTask } from '../../users/password-threads.ts'
 import type { Handle, Process } from '../os/process.ts'
 import { refuseRealIo } from './real-io.ts'
 import { referenced } from './referenced.ts'

@@ -58,11 +58,13 @@ test('leases that are renewed all the time cost two entries a minute, and no ren
   }
 
   expect(ask).not.toHaveBeenCalled()
-  // Two entries in each of the three minutes, and one to spare.
+  // A checkpoint lists the leases again once half of their minute is over. That makes two entries in each of the three
+  // minutes, and one is to spare.
   expect(node.replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
 })
 
 test('nothing new is written until every member supports it', async () => {
+  // Checkpoints need cluster level 2. This node starts at level 0, and `upgrade` raises it if all members support that.
   const node = await startBeforeUpgrade()
   /** Adds a second member, which has published these features. */
   const publish = (supported: readonly string[]): void => {

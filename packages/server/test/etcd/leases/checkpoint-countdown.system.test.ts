@@ -3,7 +3,8 @@ import { startCheckpointingNode } from '../../fixtures/leases/checkpointing-node
 
 // Goal: leases expire despite leader changes, and never early. Only the leader counts leases down, in its lessor, so it
 // logs _checkpoints_: readings of its clock. A new leader takes the time for which a lease has been idle off its TTL,
-// except for a grace period of 2 seconds.
+// except for a grace period of 2 seconds. For example, if the checkpoints show that a lease of 10 seconds has been idle
+// for 5, the new leader gives it 10 - 5 + 2 = 7 seconds.
 //
 // Method: `changeLeader` replaces the lessor by one that has only the replicated store. `wait` advances the clock by
 // milliseconds and ticks the lessor. `lessor.remaining(1n)` returns the seconds left to the lease that `grant` creates.
@@ -51,8 +52,8 @@ test('a checkpoint says nothing about a lease that was granted after the leader 
   node.now = 9000
   await node.grant({ ttlSeconds: 10 })
 
-  // A checkpoint arrives late. It was read at time 0, when no lease had been granted. If it counted for the new lease,
-  // the next checkpoint would make that lease seem idle for more than 9 seconds.
+  // A checkpoint arrives late. Its clock was read at time 0, and `grantedThrough: 0` says that no lease had been granted
+  // then. If it counted for the new lease, the next checkpoint would make that lease seem idle for more than 9 seconds.
   const { term } = node.replica
   node.etcd.member.store.apply({
     type: 'leaseCheckpoint',
@@ -87,7 +88,7 @@ test('after a leader of an earlier release, every lease has its full TTL', async
   await node.grant({ ttlSeconds: 10 })
   await node.wait(9000)
 
-  // Such a leader writes no checkpoints, and may have renewed the lease.
+  // Such a leader takes over the leases with `leaseLead`, but writes no checkpoints. It may have renewed the lease.
   node.replica.term++
   node.etcd.member.store.apply({ type: 'leaseLead', term: node.replica.term })
   await node.changeLeader()

@@ -6,13 +6,19 @@ import {
 } from '../../fixtures/leases/checkpointing-node.ts'
 import { noLeader } from '../../fixtures/one-node.ts'
 
-// Goal: the next leader honors every renewal that was acknowledged. The leader logs _checkpoints_, each with a reading
-// of its clock and a list of renewed leases. From these, its successor learns for how long a lease has been idle.
+// Goal: the next leader honors every renewal that was acknowledged.
+//
+// The leader logs _checkpoints_, each with a reading of its clock and a list of renewed leases. Its successor takes the
+// time for which a lease seems idle off the TTL. Suppose that checkpoints with the readings 0 s and 9 s do not list a
+// lease. It then seems idle for 9 s, even if the leader has renewed it just now. So there are two rules:
+//
+// 1. If the checkpoints so far make a lease seem idle, its renewal waits until a checkpoint lists it.
+// 2. Otherwise the renewal is acknowledged at once, and no checkpoint may advance the clock without listing it.
 //
 // Method: `changeLeader` replaces the leader's lessor by one that has only the replicated store. `wait` advances the
 // clock by milliseconds and ticks the lessor. `renew` returns the number of acknowledged renewals, and `remaining` the
-// seconds left. `renewHere` returns the TTL, or undefined if the renewal must first be listed in a checkpoint. While
-// `replica.failure` is set, proposals fail.
+// seconds left. `renewHere` returns the TTL, or undefined if the renewal must wait. While `replica.failure` is set,
+// proposals fail.
 
 /** Lets a minute of the term pass. Early in a term, the leader would write a checkpoint at almost every tick. */
 async function ageTerm(node: CheckpointingNode): Promise<void> {
@@ -105,6 +111,7 @@ test('a checkpoint that cannot list every renewal does not advance the clock', a
   // that it does not list would seem to have been idle for 10 seconds.
   node.now += 2000
   node.lessor.tick()
+  // The tick has proposed the first checkpoint. Drop all later proposals.
   vi.spyOn(node.etcd.member, 'submit').mockImplementation(() => {})
   await applyProposals()
   await node.changeLeader()

@@ -40,17 +40,20 @@ test('a leader that learns late that its takeover failed does not restart the ti
   const node = startClockedNode()
   await node.grant(1n, { ttlSeconds: 5 })
   const submit = vi.spyOn(node.etcd.member, 'submit')
-  await node.tickAt(0)
 
-  // The takeover has been applied, and the lease has become overdue since. Only now is that first proposal reported as
-  // failed.
+  // The first tick proposes the takeover (`leaseLead`), which is applied. Keep that proposal's callbacks.
+  await node.tickAt(0)
+  const [, takeoverCallbacks] = present(submit.mock.calls[0], 'the first tick proposes the takeover')
+
+  // The lease becomes overdue, and the lessor proposes its expiry.
   node.now = 5000
   node.lessor.tick()
-  const [, takeoverCallbacks] = present(submit.mock.calls[0], 'the first tick proposes the takeover')
+
+  // Only now is the takeover reported as failed, although it has taken effect.
   takeoverCallbacks.failed(noLeader)
 
   expect(node.lessor.renew(1n)).toBeUndefined()
-  // There is no second takeover (`leaseLead`), which would have restarted the timers.
+  // There is no second takeover, which would have restarted the timers.
   expect(submit.mock.calls.map(([{ type }]) => type)).toEqual(['leaseLead', 'leaseExpire'])
 })
 
@@ -61,7 +64,8 @@ test('pitfall own: a new leader does not respond to logged requests for earlier 
   await node.grant(1n, { ttlSeconds: 5 })
   node.replica.term = 3
 
-  // As after a restart, the member leads a new term, and applies questions from before its takeover.
+  // As after a restart, the member leads a new term, and applies requests from before its takeover. `ask` logs a request
+  // for the lease's remaining time, as a follower would. A leader responds with another log entry.
   const indexBefore = node.replica.index
   for (let i = 0; i < 50; i++) node.lessor.ask('leaseAsk', 1n, () => {})
   await applyProposals()

@@ -4,11 +4,11 @@ import { withStatus, type Distrust, type GivenEngine, type LogEngine } from './e
 
 // A Byzantine engine used to keep its extra methods in an object named `distrust`. Now it declares a `faultModel`, and
 // has those methods itself. This file converts in both directions: `currentEngine` lets today's Synod run an old engine,
-// and `distrustOf` lets an old program read today's engines. A "member" is a field or a method here, and not a node.
+// and `distrustOf` lets an old program read today's engines.
 
 type AnyByzantineEngine = current.ByzantineEngine<unknown, unknown, unknown>
 /** What a Byzantine engine has in addition to an ordinary one, including its `faultModel`. */
-type ByzantineMembers = Omit<AnyByzantineEngine, Exclude<keyof LogEngine<unknown, unknown, unknown>, 'faultModel'>>
+type ByzantineFields = Omit<AnyByzantineEngine, Exclude<keyof LogEngine<unknown, unknown, unknown>, 'faultModel'>>
 
 /** For each object that `distrustOf` has returned, the engine whose methods the object calls. */
 const engineOfDistrust = /* @__PURE__ */ new WeakMap<Distrust, object>()
@@ -28,8 +28,8 @@ export function distrustOf(engine: AnyByzantineEngine): Distrust {
   return distrust
 }
 
-/** From old to new: builds the members of `ByzantineEngine` from an old engine's `distrust` object. */
-function byzantineMembersOf(distrust: Distrust): ByzantineMembers {
+/** From old to new: builds the fields of `ByzantineEngine` from an old engine's `distrust` object. */
+function byzantineFieldsOf(distrust: Distrust): ByzantineFields {
   return {
     faultModel: current.byzantineFaults,
     get witnesses() {
@@ -42,7 +42,7 @@ function byzantineMembersOf(distrust: Distrust): ByzantineMembers {
   }
 }
 
-const byzantineMemberNames: readonly (keyof ByzantineMembers)[] = [
+const byzantineFieldNames: readonly (keyof ByzantineFields)[] = [
   'witnesses',
   'expectsSnapshot',
   'membershipAt',
@@ -50,38 +50,41 @@ const byzantineMemberNames: readonly (keyof ByzantineMembers)[] = [
   'publishContact',
 ]
 
-/** Takes an engine that was written for any release, and returns one with the current interface. */
+/**
+ * Takes an engine that was written for any release, and returns one with the current interface.
+ *
+ *     The engine has                        It is                                        It gets
+ *     a `distrust` of its own               an old Byzantine engine                      all Byzantine fields
+ *     neither that nor a `faultModel`       an old crash-tolerant engine                 `faultModel: crashFaults`
+ *     a `faultModel`, no own `distrust`     a current engine, such as today's `Pbft`     nothing
+ */
 export function currentEngine<State, Message, Durable>(
   given: GivenEngine<State, Message, Durable>,
 ): current.LogEngine<State, Message, Durable> {
   const engine = withStatus(given)
   const { distrust, faultModel } = engine
 
-  // An old Byzantine engine has a `distrust` object of its own, from which we build the current methods. That also
-  // overrides any `faultModel` that the engine has inherited from a built-in class.
-  //
-  // Today's `Pbft` has a `distrust` too, which `distrustOf` has made for old programs to read. That one only calls the
-  // engine's current methods, so there is nothing to convert.
-  const needsConversion = distrust !== undefined && engineOfDistrust.get(distrust) !== engine
-  if (needsConversion) return withMembers(engine, byzantineMembersOf(distrust))
+  // Today's `Pbft` has a `distrust` too, but not one of its own: `distrustOf` has made it for old programs to read. An
+  // engine's own `distrust` overrides any `faultModel` that it has inherited from a built-in class.
+  const hasOwnDistrust = distrust !== undefined && engineOfDistrust.get(distrust) !== engine
+  if (hasOwnDistrust) return withFields(engine, byzantineFieldsOf(distrust))
 
   const claimsByzantine = faultModel?.isByzantine === true
-  const hasByzantineMembers = byzantineMemberNames.every((name) => name in engine)
-  if (claimsByzantine !== hasByzantineMembers)
+  const hasByzantineFields = byzantineFieldNames.every((name) => name in engine)
+  if (claimsByzantine !== hasByzantineFields)
     throw new TypeError(
-      `a Byzantine engine needs \`faultModel: byzantineFaults\` and all of: ${byzantineMemberNames.join(', ')}`,
+      `a Byzantine engine needs \`faultModel: byzantineFaults\` and all of: ${byzantineFieldNames.join(', ')}`,
     )
 
-  // An old engine without `distrust` tolerates only crashes.
-  if (faultModel === undefined) return withMembers(engine, { faultModel: current.crashFaults })
+  if (faultModel === undefined) return withFields(engine, { faultModel: current.crashFaults })
   return engine as current.LogEngine<State, Message, Durable>
 }
 
 /**
- * Returns the user's engine with the members of `added`. They are defined on the engine itself where possible. If the
+ * Returns the user's engine with the fields of `added`. They are defined on the engine itself where possible. If the
  * engine is frozen or already uses one of the names, it stays unchanged, and the result is a view of it (an overlay).
  */
-function withMembers<Engine extends object, Added extends object>(
+function withFields<Engine extends object, Added extends object>(
   engine: Engine,
   added: Added,
 ): Omit<Engine, keyof Added> & Added {

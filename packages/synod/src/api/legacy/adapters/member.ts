@@ -95,7 +95,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     return isInstance(value, this, Member)
   }
 
-  // `declare` creates no field. These lines only add the released names to the types.
+  // `declare` creates no field. These lines only tell the compiler about the released names that `addReleasedFields`
+  // adds at run time. For example, `disk` is the current part, whose `space` also has the methods of `PeerSpace`.
 
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
@@ -129,6 +130,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     addReleasedFields(this)
   }
 
+  // Internals that the current member no longer exposes.
+
   /** @deprecated Internal, with no public replacement. */
   get effects(): Effects<Message, Durable> {
     return this.core.effects
@@ -159,6 +162,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   protected refuseChange(answer: current.ChangeAnswer, refused: Rejected): void {
     this.requests.rejectLater(() => answer(refused))
   }
+
+  // Fields and methods that have moved into one of the member's parts.
 
   /** @deprecated Use `membership.changes`. */
   get changes(): MembershipChanges {
@@ -226,6 +231,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     this.snapshots.fetched(snapshot)
   }
 
+  // Fields and methods that were only renamed.
+
   /** @deprecated Use `status`. */
   get standing(): Standing {
     return standingOf(this.status)
@@ -241,7 +248,18 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     return this.counters
   }
 
-  // The parts under their names of the first release. Each getter also adds the former names of the part's methods.
+  /** @deprecated Use `hasSpace`. */
+  hasRoom(): boolean {
+    return this.hasSpace()
+  }
+
+  /** @deprecated Use `afterEngineCall`. */
+  settled(): void {
+    this.afterEngineCall()
+  }
+
+  // The parts under their names of the first release. Their methods were renamed too, so each getter adds the former
+  // names as aliases: for example, `member.circle.hears(peer)` still works. `Renamed` lists those names for each part.
 
   /** @deprecated Use `deferredMessages`. */
   get news(): WithFormerNames<DeferredMessages<Message>, Renamed['news']> {
@@ -281,16 +299,6 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   /** @deprecated Use `snapshots.compaction`. */
   get upkeep(): WithFormerNames<LogCompaction, Renamed['upkeep']> {
     return addAliases.upkeep(this.logCompaction)
-  }
-
-  /** @deprecated Use `hasSpace`. */
-  hasRoom(): boolean {
-    return this.hasSpace()
-  }
-
-  /** @deprecated Use `afterEngineCall`. */
-  settled(): void {
-    this.afterEngineCall()
   }
 }
 
