@@ -1,10 +1,9 @@
 import type { JSX } from 'preact'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Cluster, SeenMember } from './cluster.ts'
+import { presentOf, type Cluster, type SeenMember } from './cluster.ts'
 import { Chart } from './chart.tsx'
 import { eventsOf } from './events.ts'
 import { counted, number, rounded, size } from './format.ts'
-import { presentOf } from './health.ts'
 import { Events, MemberLink, Panel, Table, Unknown, type Column, type ViewProps } from './parts.tsx'
 import { stateIn, Timeline } from './timeline.tsx'
 

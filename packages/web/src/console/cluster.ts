@@ -74,6 +74,15 @@ export interface Cluster {
   readonly rates: readonly { readonly ago: number; readonly perSecond: number; readonly latencyMs?: number }[]
 }
 
+/**
+ * The cluster's current state: the last moment of its history. The history is never empty, so the fallback is unused.
+ */
+export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
+  return (
+    history.at(-1) ?? { ago: 0, time: 0, term: 0, members: [], silent: [], unhealthy: {}, hasQuorum: false, alarms: [] }
+  )
+}
+
 /** A token that changes whenever the keys on the page should be read again. */
 export function storeVersion({ revision, readsLocally }: Cluster): string {
   return `${revision} ${readsLocally}`

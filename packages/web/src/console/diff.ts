@@ -8,6 +8,15 @@
 // The diagonals are numbered k = x - y, so a removal leads to diagonal k + 1, and an addition to k - 1. For 0, 1, 2, …
 // edits, the search records the furthest x that can be reached on each diagonal. Once it has reached the far corner, it
 // walks back through these records to recover the edits.
+//
+// For example, from the lines [a, b] to [b, c]:
+//
+//   edits   diagonal   furthest point   path
+//   0        0         (0, 0)           none, because a and b differ
+//   1       -1         (0, 1)           add b
+//   1        1         (2, 1)           remove a, keep b
+//   2       -2         (0, 2)           add b, add c
+//   2        0         (2, 2)           remove a, keep b, add c. This is the far corner.
 
 /** Consecutive lines that were kept, removed or added. */
 export interface Run {

@@ -1,17 +1,16 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Api, KeyValue } from './api.ts'
-import { storeVersion, type Cluster } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 import { bytesOf, shownKey, type Base64 } from './bytes.ts'
 import { Confirm } from './confirm.tsx'
 import type { Drafts } from './drafts.ts'
 import { Editor } from './editor.tsx'
+import { useLastSeen, useStoredKey, useWritePermission } from './entry-hooks.ts'
 import { ExportValue } from './export-value.tsx'
 import { FindDeleted } from './find-deleted.tsx'
 import { History } from './history.tsx'
 import { KeyFacts } from './key-facts.tsx'
-import { mayChange } from './permissions.ts'
-import { useQuery } from './use-query.ts'
 import { editable, valueText, type EditableText } from './value-text.ts'
 import { Value } from './value.tsx'
 import { attempt, remove, revisionOf, save, type Outcome } from './writes.ts'
@@ -28,19 +27,10 @@ interface EntryProps {
  * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
  */
 export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
-  // `useQuery` runs its request again whenever `version` changes. That option has nothing to do with a key's version.
-  // Here it changes with every change of the store. `data` is undefined until the first response.
-  const version = storeVersion(cluster)
-  const { data, error, refresh } = useQuery(async () => api.range({ key: name }), { name, version })
-  // The key with its value. Undefined if the key does not exist, or has not been read yet.
-  const kv = data?.kvs?.[0]
-
-  // A deleted key has no `kv`. Its history is then shown from the last `kv` that this pane has seen, or that the user
-  // has found with `FindDeleted`.
-  const [lastSeen, setLastSeen] = useState(kv)
-  useLayoutEffect(() => setLastSeen((before) => kv ?? before), [kv])
-  const newest = kv ?? lastSeen
-
+  const { kv, isLoaded, error, refresh } = useStoredKey(api, cluster, name)
+  // A deleted key still has a history. It begins at the last version that this pane has seen, or that the user has
+  // found with `FindDeleted`.
+  const [newest, setLastSeen] = useLastSeen(kv)
   const { mayWrite, isDeniedToUser } = useWritePermission(api, cluster, name)
 
   const [outcome, setOutcome] = useState<Outcome>()
@@ -77,10 +67,10 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
       <p class="summary" role="status">
         {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
         {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}
-        {data !== undefined && kv === undefined && 'This key does not exist.'}
+        {isLoaded && kv === undefined && 'This key does not exist.'}
         {kv !== undefined && <KeyFacts api={api} kv={kv} />}
       </p>
-      {draft !== undefined && data !== undefined && (
+      {draft !== undefined && isLoaded && (
         <Editor
           api={api}
           kv={kv}
@@ -108,30 +98,9 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
       {draft === undefined && newest !== undefined && (
         <History api={api} newest={newest} current={kv} restore={mayWrite ? restore : undefined} />
       )}
-      {data !== undefined && newest === undefined && <FindDeleted api={api} name={name} found={setLastSeen} />}
+      {isLoaded && newest === undefined && <FindDeleted api={api} name={name} found={setLastSeen} />}
     </>
   )
-}
-
-interface WritePermission {
-  /** Whether the pane offers to change the key. */
-  readonly mayWrite: boolean
-  /** The console allows writes, but the user's roles do not allow writing this key. */
-  readonly isDeniedToUser: boolean
-}
-
-/** Reads the user's permission for a key. It is read again only when another user logs in. */
-function useWritePermission(api: Api, cluster: Cluster, name: Base64): WritePermission {
-  const read = async (): Promise<boolean> => mayChange(api, cluster.user, name)
-  const { data: isAllowed, error } = useQuery(read, { name, version: cluster.user ?? '' })
-
-  // While the permission is loading, the pane offers no changes. If it cannot be read, the user may try to write,
-  // because the member checks the permission in any case.
-  const isUnreadable = error !== undefined
-  return {
-    mayWrite: cluster.mayWrite && (isAllowed ?? isUnreadable),
-    isDeniedToUser: cluster.mayWrite && isAllowed === false,
-  }
 }
 
 /** Undefined if the value cannot be edited as text. */

@@ -9,8 +9,9 @@
 //   "term".
 
 import { reportedFaultModel } from 'synod/internal/assembly/names'
-import type { Alarm, Cluster, Moment } from './cluster.ts'
-import { counted, size } from './format.ts'
+import { presentOf, type Alarm, type Cluster } from './cluster.ts'
+import { size } from './format.ts'
+import { memberProblemsIn, remedyText, toleranceText, unreachableText } from './member-sentences.ts'
 
 /** The state of the cluster, as the banner, the tab's title and its icon show it. */
 export interface Health {
@@ -22,28 +23,6 @@ export interface Health {
 
 /** What the banner says, apart from its color. */
 type BannerText = Omit<Health, 'level'>
-
-/** Joins names as in "a, b, and c". */
-const englishList = new Intl.ListFormat('en')
-
-/**
- * The cluster's current state: the last moment of its history. The history is never empty, so the fallback is unused.
- */
-export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
-  return (
-    history.at(-1) ?? { ago: 0, time: 0, term: 0, members: [], silent: [], unhealthy: {}, hasQuorum: false, alarms: [] }
-  )
-}
-
-function unreachableText(names: readonly string[]): string {
-  return `${englishList.format(names)} ${names.length === 1 ? 'is' : 'are'} unreachable`
-}
-
-/** One sentence for the unreachable members, and one for each other member that is not healthy. */
-function memberProblemsIn({ silent, unhealthy }: Moment): string[] {
-  const others = Object.entries(unhealthy).map(([name, reason]) => `${name} ${reason}`)
-  return silent.length === 0 ? others : [unreachableText(silent), ...others]
-}
 
 /** There are two alarms: CORRUPT, and NOSPACE, which a member raises when its store is full, or a user by hand. */
 export function adviceFor({ name, isManual }: Alarm): BannerText {
@@ -79,33 +58,40 @@ export function healthOf(cluster: Cluster): Health {
   }
 }
 
+/**
+ * Whether this member is a PBFT replica that has asked for a new view all alone. It knows no primary, but the others
+ * still order its requests, so its linearizable reads keep working. Any other member without a leader is stuck.
+ */
+function isAloneInViewChange(cluster: Cluster): boolean {
+  return presentOf(cluster).leader === undefined && !cluster.readsLocally
+}
+
 /** Describes what stops writes. Undefined if nothing does. */
 function outageOf(cluster: Cluster): BannerText | undefined {
-  const { self, spare, problem, engine, alarms, readsLocally } = cluster
+  const { self, spare, problem, alarms } = cluster
   const { leader, silent } = presentOf(cluster)
-  const { terms, isByzantine } = reportedFaultModel(engine)
 
   if (spare < 0) return missingQuorum(cluster)
 
-  // Usually a member that knows no leader can serve neither writes nor linearizable reads. The exception is a PBFT
-  // replica that has asked for a new view all alone. It knows no primary, but the others still order its requests. Its
-  // reads keep working, so it only gets a warning.
-  const isStuckWithoutLeader = leader === undefined && readsLocally
-  const isLeaderUnreachable = leader !== undefined && silent.includes(leader)
-  if (isStuckWithoutLeader || isLeaderUnreachable) {
-    const change = isByzantine ? 'A view change' : 'An election'
-    return {
-      headline:
-        leader === undefined ? `No ${terms.leader}: writes fail` : `The ${terms.leader}, ${leader}, is unreachable`,
-      advice: `Enough members are up. ${change} usually takes a few seconds.`,
-    }
-  }
+  const hasReachableLeader = leader !== undefined && !silent.includes(leader)
+  if (!hasReachableLeader && !isAloneInViewChange(cluster)) return missingLeader(cluster)
 
   if (problem !== undefined) return { headline: `${self} cannot serve requests`, advice: `The reason: ${problem}.` }
 
   // Either alarm stops writes. Corruption is the more serious one.
   const alarm = alarms.find(({ name }) => name === 'CORRUPT') ?? alarms[0]
   return alarm === undefined ? undefined : adviceFor(alarm)
+}
+
+function missingLeader(cluster: Cluster): BannerText {
+  const { leader } = presentOf(cluster)
+  const { terms, isByzantine } = reportedFaultModel(cluster.engine)
+  const change = isByzantine ? 'A view change' : 'An election'
+  return {
+    headline:
+      leader === undefined ? `No ${terms.leader}: writes fail` : `The ${terms.leader}, ${leader}, is unreachable`,
+    advice: `Enough members are up. ${change} usually takes a few seconds.`,
+  }
 }
 
 function missingQuorum(cluster: Cluster): BannerText {
@@ -137,7 +123,6 @@ const nearlyFull = 0.9
 /** Describes the most serious problem that does not stop writes. Undefined if there is none. */
 function warningOf(cluster: Cluster): BannerText | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
-  const { leader } = presentOf(cluster)
   const [headline, ...others] = memberProblemsIn(presentOf(cluster))
 
   if (headline !== undefined) {
@@ -147,8 +132,7 @@ function warningOf(cluster: Cluster): BannerText | undefined {
     }
   }
 
-  // `outageOf` has found that requests still work without a known leader, so this is the lone PBFT replica.
-  if (leader === undefined) {
+  if (isAloneInViewChange(cluster)) {
     const { terms } = reportedFaultModel(engine)
     return {
       headline: `${self} is waiting for a new ${terms.term}`,
@@ -162,33 +146,4 @@ function warningOf(cluster: Cluster): BannerText | undefined {
   if (sizeBytes < nearlyFull * quotaBytes) return undefined
   const advice = `${size(sizeBytes)} of ${size(quotaBytes)} are in use. Compact the history, or raise the quota.`
   return { headline: 'The store is nearly full', advice }
-}
-
-function remedyText(cluster: Cluster): string {
-  const { silent } = presentOf(cluster)
-  if (silent.length === 0) return 'Keep the other members running.'
-
-  // A member publishes its client URLs when it first joins, so a learner without any has never been started.
-  const unreachable = cluster.members.filter(({ name }) => silent.includes(name))
-  const areNew = unreachable.every(({ isLearner, clientUrls }) => isLearner && clientUrls.length === 0)
-  return areNew
-    ? `Start the new ${silent.length === 1 ? 'member' : 'members'}.`
-    : `Restart or replace ${englishList.format(silent)}.`
-}
-
-/** Says how many more failures the cluster survives. */
-function toleranceText(cluster: Cluster): string {
-  const { spare, engine, members } = cluster
-  const { silent, unhealthy } = presentOf(cluster)
-  const voters = members.filter(({ isLearner }) => !isLearner)
-  const isDegraded = voters.some(({ name }) => silent.includes(name) || Object.hasOwn(unhealthy, name))
-  if (spare === 0) return `Writes stop if ${isDegraded ? 'another' : 'a'} voter fails.`
-
-  const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
-  const faults = counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)
-
-  // During a rolling upgrade, members of an older release do not report their health, so `spare` may be too high.
-  const unknown = voters.filter(({ condition }) => condition === 'unknown').map(({ name }) => name)
-  if (unknown.length === 0) return `The cluster tolerates ${faults}.`
-  return `The cluster tolerates at most ${faults}: the health of ${englishList.format(unknown)} is unknown until the upgrade is complete.`
 }

@@ -12,7 +12,7 @@ const pageVersions = 5
 
 interface HistoryProps {
   readonly api: Api
-  /** The newest known version. */
+  /** Where the history begins: the same as `current`, or the last known version of a deleted key. */
   readonly newest: KeyValue
   /** Undefined if the key has been deleted. */
   readonly current: KeyValue | undefined
@@ -34,8 +34,9 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
   if (current?.version === '1') return null
 
   const { versions = [], isCompacted = false } = data ?? {}
-  // If the history goes on, the oldest version that was read serves only as the base of a diff. But if the history ends
-  // there, because it is version 1 or the older ones were compacted, that version is shown too.
+  // Suppose that versions 9 to 4 were read. Then 9 to 5 are shown, and 4 is only the base of the last diff. But if the
+  // history ends with the oldest version that was read, because it is version 1 or the older ones were compacted, that
+  // version is shown too.
   const hasMore = versions.length > 1 && !isCompacted && versions.at(-1)?.version !== '1'
   const shownVersions = hasMore ? versions.slice(0, -1) : versions
 
@@ -54,19 +55,7 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
               {restore !== undefined && (current === undefined || kv.value !== current.value) && (
                 // If another client changes the value, the new `key` resets this component, which closes an open
                 // question. Otherwise the user could confirm overwriting a value that they have not seen.
-                <Confirm
-                  key={current?.mod_revision}
-                  label="Restore"
-                  confirmLabel="Restore this value"
-                  action={async () => restore(kv)}
-                >
-                  <p class="summary">
-                    {current === undefined
-                      ? 'This creates the key again, without a lease:'
-                      : 'This changes the current value:'}
-                  </p>
-                  <Difference before={current?.value ?? ''} after={kv.value ?? ''} />
-                </Confirm>
+                <RestoreButton key={current?.mod_revision} old={kv} current={current} restore={restore} />
               )}
             </div>
             <Difference before={versions[i + 1]?.value ?? ''} after={kv.value ?? ''} />
@@ -80,5 +69,24 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
         </button>
       )}
     </section>
+  )
+}
+
+interface RestoreProps {
+  readonly old: KeyValue
+  /** Undefined if the key has been deleted. */
+  readonly current: KeyValue | undefined
+  readonly restore: (old: KeyValue) => Promise<void>
+}
+
+/** Restores an old version, after showing what would change and asking for confirmation. */
+function RestoreButton({ old, current, restore }: RestoreProps): JSX.Element {
+  return (
+    <Confirm label="Restore" confirmLabel="Restore this value" action={async () => restore(old)}>
+      <p class="summary">
+        {current === undefined ? 'This creates the key again, without a lease:' : 'This changes the current value:'}
+      </p>
+      <Difference before={current?.value ?? ''} after={old.value ?? ''} />
+    </Confirm>
   )
 }

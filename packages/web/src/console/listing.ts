@@ -1,7 +1,9 @@
 // Lists and searches keys for the console. The store's keys are flat, and the console treats `/` as a folder separator.
 
 import type { Api } from './api.ts'
-import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
+import { base64Of, bytesOf, prefixEnd, type Base64 } from './bytes.ts'
+
+// Lists keys for the console. The store's keys are flat, and the console treats `/` as a folder separator.
 
 /** A key, or a folder of keys with a common prefix. */
 export interface Row {
@@ -18,7 +20,7 @@ export interface Listing {
 }
 
 /** The smallest possible key. The API does not accept an empty one, so an empty prefix starts here. */
-const firstKey = btoa('\0')
+export const firstKey = btoa('\0')
 const slash = 0x2f
 /** The most keys that one request of a listing returns. Many of them may collapse into a single row, their folder. */
 const listRequestKeys = 200
@@ -30,6 +32,9 @@ const requestsMax = 25
 /**
  * Returns one page of the keys and folders directly under `prefix`, starting at the key `from`. If a response ends
  * inside a folder, the next request skips the rest of that folder, so even a million keys take only a few requests.
+ *
+ * For example, the keys `a`, `logs/1` to `logs/9999`, and `z` give the rows `a`, `logs/` and `z`. The first response
+ * ends among the logs, so the second request starts at `logs0`, the first possible key after that folder.
  */
 export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64 = prefix): Promise<Listing> {
   const prefixBytes = bytesOf(prefix)
@@ -74,53 +79,6 @@ export async function listPages(api: Pick<Api, 'range'>, prefix: Base64, pages: 
   return { rows, next, count: first.count }
 }
 
-/** The most keys that one request of a search returns. */
-const searchRequestKeys = 2000
-/** A page of a search ends after this many matches, or this many keys. */
-const searchPage = { matches: 200, keys: 50_000 }
-
-/**
- * Finds the keys under `prefix` whose names contain `text`, ignoring case. The API has no such filter, so the names are
- * fetched and scanned here. `pages` multiplies the limits of `searchPage`. `searched` counts the keys that were
- * scanned.
- */
-export async function searchKeys(
-  api: Pick<Api, 'range'>,
-  prefix: Base64,
-  text: string,
-  pages: number,
-): Promise<Listing & { readonly searched: number }> {
-  const end = base64Of(prefixEnd(bytesOf(prefix)))
-  const wanted = text.toLowerCase()
-  const rows: Row[] = []
-  const isFull = (): boolean => rows.length >= pages * searchPage.matches
-  let next: Base64 | undefined = prefix === '' ? firstKey : prefix
-  let count = 0
-  let searched = 0
-
-  while (next !== undefined && !isFull() && searched < pages * searchPage.keys) {
-    const response = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
-    if (searched === 0) count = Number(response.count ?? 0)
-    const { kvs = [], more = false } = response
-
-    let lastScanned: Row | undefined
-    let scannedInResponse = 0
-    for (const { key } of kvs) {
-      lastScanned = { key, isFolder: false }
-      scannedInResponse++
-      if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(lastScanned)
-      if (isFull()) break
-    }
-    searched += scannedInResponse
-
-    // Unless the whole range has been scanned, the search resumes after the last key that it has looked at.
-    const isRangeFinished = scannedInResponse === kvs.length && !more
-    next = isRangeFinished ? undefined : keyAfter(lastScanned)
-  }
-
-  return { rows, next, count, searched }
-}
-
 /** The row that a key belongs to: its folder if a slash follows the prefix, and otherwise the key itself. */
 function rowOf(key: Uint8Array, prefixLength: number): Row {
   const slashIndex = key.indexOf(slash, prefixLength)
@@ -130,7 +88,7 @@ function rowOf(key: Uint8Array, prefixLength: number): Row {
 }
 
 /** The first possible key after a row: after all keys in a folder, or a single key with a zero byte appended. */
-function keyAfter(row: Row | undefined): Base64 | undefined {
+export function keyAfter(row: Row | undefined): Base64 | undefined {
   if (row === undefined) return undefined
   return row.isFolder ? base64Of(prefixEnd(bytesOf(row.key))) : btoa(`${atob(row.key)}\0`)
 }

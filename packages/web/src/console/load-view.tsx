@@ -1,34 +1,10 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { shownName, type Base64 } from './bytes.ts'
+import { shownName } from './bytes.ts'
 import { duration, number, rounded, size } from './format.ts'
+import type { Load, Row, Stored } from './load-report.ts'
 import { KeyLink, Panel, Report, Table, type Column, type ViewProps } from './parts.tsx'
 import { useQuery } from './use-query.ts'
-
-/**
- * One row of the member's load report. The first four fields say whose requests it covers. The others are totals for
- * the report's period, except `watches`, which counts those that are open now. Numbers are strings, and zeros are left
- * out.
- */
-interface Row {
-  readonly client?: string
-  readonly user?: string
-  readonly method?: string
-  /** Empty for a range that spans prefixes, and absent for a request without keys. */
-  readonly prefix?: Base64
-  readonly requests?: string
-  readonly bytes?: string
-  readonly microseconds?: string
-  readonly watches?: string
-  readonly errors?: string
-}
-
-/** How much the store holds under one prefix. */
-interface Stored {
-  readonly prefix?: Base64
-  readonly keys?: string
-  readonly bytes?: string
-}
 
 /**
  * The choices of "Group by". The report has one list of rows for each of them, under the same key. `labels` names the
@@ -49,16 +25,6 @@ const orders = {
   bytes: { title: 'Bytes' },
   watches: { title: 'Watches' },
 } as const
-
-/** The load report: a list of rows for each of the `groups`, and the following fields. */
-type Load = { readonly [Group in keyof typeof groups]?: readonly Row[] } & {
-  /** The length of the period that the report covers. */
-  readonly milliseconds?: string
-  readonly total?: Row
-  readonly stored?: readonly Stored[]
-  /** The revision at which the member counted the `stored` keys. Absent until its first count has finished. */
-  readonly stored_revision?: string
-}
 
 const shownRows = 15
 const none = <span class="soft">none</span>
@@ -82,6 +48,23 @@ const storedColumns: readonly Column<Stored>[] = [
   { title: 'Size', isNumber: true, cell: ({ bytes = '0' }) => size(Number(bytes)) },
 ]
 
+/** Converts a total for the report's period to a rate. */
+function perSecond(total: string | undefined, periodMs: number): number {
+  return (1000 * Number(total ?? 0)) / periodMs
+}
+
+/** The columns that follow a row's labels. */
+function measureColumns(periodMs: number): Column<Row>[] {
+  const rate = (total: string | undefined): number => perSecond(total, periodMs)
+  return [
+    { title: 'Requests', isNumber: true, cell: ({ requests }) => `${rounded(rate(requests))}/s` },
+    { title: 'Bytes', isNumber: true, cell: ({ bytes }) => `${size(rate(bytes))}/s` },
+    { title: 'Time', isNumber: true, cell: ({ microseconds }) => `${rounded(rate(microseconds) / 1000)} ms/s` },
+    { title: 'Errors', isNumber: true, cell: ({ errors }) => `${rounded(rate(errors))}/s` },
+    { title: 'Watches', isNumber: true, cell: ({ watches = '0' }) => number(watches) },
+  ]
+}
+
 /** The rows with the highest values in a field, highest first. */
 function heaviest<Field extends string, Item extends { readonly [Name in Field]?: string }>(
   rows: readonly Item[] | undefined,
@@ -101,20 +84,13 @@ export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
   const renderLoad = (load: Load): JSX.Element => {
     // The period is a divisor, so it must not be zero.
     const periodMs = Math.max(1, Number(load.milliseconds ?? 0))
-    const perSecond = (total = '0'): number => (1000 * Number(total)) / periodMs
-    const columns: readonly Column<Row>[] = [
-      ...groups[group].labels.map((label) => labelColumns[label]),
-      { title: 'Requests', isNumber: true, cell: ({ requests }) => `${rounded(perSecond(requests))}/s` },
-      { title: 'Bytes', isNumber: true, cell: ({ bytes }) => `${size(perSecond(bytes))}/s` },
-      { title: 'Time', isNumber: true, cell: ({ microseconds }) => `${rounded(perSecond(microseconds) / 1000)} ms/s` },
-      { title: 'Errors', isNumber: true, cell: ({ errors }) => `${rounded(perSecond(errors))}/s` },
-      { title: 'Watches', isNumber: true, cell: ({ watches = '0' }) => number(watches) },
-    ]
+    const columns = [...groups[group].labels.map((label) => labelColumns[label]), ...measureColumns(periodMs)]
+    const totalRate = perSecond(load.total?.requests, periodMs)
 
     const note = (
       <>
-        {self} served {rounded(perSecond(load.total?.requests))} requests per second in the last {duration(periodMs)}.
-        Time is the sum of their response times. <code>synod top --cluster</code> covers all members.
+        {self} served {rounded(totalRate)} requests per second in the last {duration(periodMs)}. Time is the sum of
+        their response times. <code>synod top --cluster</code> covers all members.
       </>
     )
     const emptyText = load.stored_revision === undefined ? 'The keys are being counted …' : 'There are no keys.'

@@ -95,8 +95,8 @@ function progressText({ height }: ShownBlock, branch: Branch): string {
   if (height <= proposedHeight) return 'proposed'
 
   // `confirmations[i]` lists the producers that have confirmed the block at `confirmedHeights[i]`. To keep these lists
-  // short, the protocol may omit a block whose confirmers have all confirmed a later block too. The count of the next
-  // block in the list is then shown instead.
+  // short, the protocol may omit a block whose confirmers have all confirmed a later block too. The next entry then
+  // stands in for it: with the heights [11, 14], blocks 12 and 13 show the count of block 14.
   const entry = confirmedHeights.findIndex((confirmedHeight) => confirmedHeight >= height)
   const confirmers = confirmations[entry] ?? []
   return `${confirmers.length} of ${schedule.length}`

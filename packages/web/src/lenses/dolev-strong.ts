@@ -2,14 +2,13 @@
 // the model checker has found (`explored`). Both are drawn by the picture `rounds`, from each member's visible state,
 // which is called its look.
 
-import type { NodeId } from 'synod/internal/core'
-import type { Exploration, SceneNode } from 'synod/internal/explorer'
 import { dolevStrongCodec, type DolevStrongState, type Message } from 'synod/internal/protocols/dolev-strong'
 import { dolevStrongSubject, explorableDolevStrong } from 'synod/internal/lab/dolev-strong'
-import type { ExploredLens, Interpreted } from '../recording/explored-lens.ts'
+import type { ExploredLens } from '../recording/explored-lens.ts'
 import type { Record } from '../recording/recorder.ts'
+import { modelLook, stepInterpreter } from './dolev-strong/model-path.ts'
 import { genericModelLens } from './parts/generic.ts'
-import { lockStepRecorder, meaningOf, signedChain, type LockStepLook, type RoundsLens } from './parts/lock-step.ts'
+import { lockStepRecorder, signedChain, type RoundsLens } from './parts/lock-step.ts'
 
 export const title = 'Dolev-Strong'
 
@@ -30,74 +29,10 @@ export const record: Record = lockStepRecorder(dolevStrongSubject, roundsLens)
 
 export { explorableDolevStrong as model }
 
-/** A member of the model. Its `state` is null if it is a traitor. `stepInterpreter` adds the two fields below. */
-interface ModelNode extends SceneNode {
-  /** The last round whose messages the member has received. */
-  readonly round?: number | undefined
-  /** Whether that was the final round. */
-  readonly isDone?: boolean
-}
-
 const generic = genericModelLens(title)
 
 export const explored: ExploredLens = {
   ...generic,
   lens: { ...generic.lens, picture: 'rounds', look: modelLook },
   interpreter: stepInterpreter,
-}
-
-/**
- * The picture needs rounds and messages, but the model's states have neither. This returns a function that reads them
- * from the description of each step, such as `round 2: c hears 1 (signed a b)`. It must be called for the steps in
- * order.
- */
-function stepInterpreter({ bounds }: Exploration): (text: string, nodes: readonly SceneNode[]) => Interpreted {
-  // `bounds` holds the model's parameters. If their number of rounds is missing or 0, it is f + 1.
-  const finalRound = Number(bounds['rounds']) || Number(bounds['faults']) + 1
-  const lastRounds = new Map<NodeId, number>()
-
-  const withRound = (node: SceneNode): ModelNode => {
-    const round = lastRounds.get(node.id)
-    return { ...node, round, isDone: round === finalRound }
-  }
-
-  return (text, nodes) => {
-    const [, round, receiver, heard = ''] = /^round (\d+): (\S+) hears ([^;]*)/.exec(text) ?? []
-    if (receiver === undefined) return { nodes: nodes.map(withRound), arrived: [] }
-
-    lastRounds.set(receiver, Number(round))
-    return { nodes: nodes.map(withRound), arrived: messagesIn(heard, receiver, Number(round)) }
-  }
-}
-
-/** Makes a message of each item in a text such as `0 (signed a), 1 (signed a b)`. */
-function messagesIn(heard: string, to: NodeId, round: number): Interpreted['arrived'] {
-  return [...heard.matchAll(/(\w+) \(signed ([^)]+)\)/g)].map(([, value = '', signers = '']) => {
-    const chain = signers.split(/[, ]+/)
-    // The model does not name the sender, so the message is drawn from its last signer.
-    const from = chain.at(-1) ?? to
-    return Object.assign({ from, to }, meaningOf({ value, chain, isSigned: true, round }))
-  })
-}
-
-/** The visible state of a member of the model. `knows` lists the values that it has accepted. */
-function modelLook({ state, round = 0, isDone = false }: ModelNode): LockStepLook {
-  const knows = (state as DolevStrongState | null)?.extracted ?? []
-  const value = knows.length === 1 ? knows[0] : 'the default'
-  const decision = isDone ? value : undefined
-  const activity = isDone ? 'decided' : 'listens'
-
-  return {
-    role: 'follows',
-    words: state === null ? 'traitor' : activity,
-    // The short text beside the status, in which "the default" becomes "default".
-    number: decision?.replace('the ', '') ?? '',
-    cells: [],
-    firstCell: 0,
-    fields: { 'values accepted': knows.join(', ') },
-    // The picture expects what a simulated member does: its counter goes past the last round when it decides.
-    round: isDone ? round + 1 : round,
-    knows,
-    decision,
-  }
 }

@@ -4,6 +4,11 @@
 // A configuration is a state of the whole system. Its valence says which values can still be decided: it is bivalent
 // if both 0 and 1 can, and otherwise 0-valent or 1-valent. At each step, the scheduler takes the event that has waited
 // longest, unless that would end the bivalence. In that case it holds the event back, and takes another one first.
+// A `SchedulerChoice` describes one such step:
+//
+//   the `oldest` event would lead to this `valence`   the `next` event is
+//   bivalent                                          the oldest one
+//   0-valent or 1-valent                              another one, and the oldest is held back
 //
 // The run is a path through a model of Paxos. A `Space` is such a model, and it identifies each event by a number.
 
@@ -117,24 +122,21 @@ function arrowLabel(space: FlpSpace, event: number): Phrase {
 /** Explains the scheduler's choice to the student. `waited` is the age of the oldest event, in steps. */
 function explainChoice(space: FlpSpace, choice: SchedulerChoice): readonly Phrase[] {
   const { next, oldest, waited, valence: valenceAfterOldest } = choice
-  const waitingTime = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]
 
+  // A phrase is an array of pieces, so phrases are joined by spreading them.
+  const hasWaited = [...phrase`It has waited longest, `, ...phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`]
   if (next === oldest)
     return [
       ['Next: ', ...eventPhrase(space, next)],
-      [...phrase`It has waited longest, `, ...waitingTime, '. Both 0 and 1 can still be decided after it.'],
+      [...hasWaited, '. Both 0 and 1 can still be decided after it.'],
     ]
 
   // The valence of an event that is held back is `0-valent` or `1-valent`.
-  const onlyValueAfterOldest = valenceAfterOldest.charAt(0)
+  const value = valenceAfterOldest.charAt(0)
   return [
     ['Held back: ', ...eventPhrase(space, oldest)],
-    [
-      ...phrase`It has waited longest, `,
-      ...waitingTime,
-      `. But if it came now, only ${onlyValueAfterOldest} could be decided. So something else comes first:`,
-    ],
+    [...hasWaited, `. But if it came now, only ${value} could be decided. So something else comes first:`],
     eventPhrase(space, next),
   ]
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { list, listPages, searchKeys } from '../../../../web/src/console/listing.ts'
+import { searchKeys } from '../../../../web/src/console/key-search.ts'
+import { list, listPages } from '../../../../web/src/console/listing.ts'
 import { versionsOf } from '../../../../web/src/console/versions.ts'
 import { remove, save } from '../../../../web/src/console/writes.ts'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'

@@ -19,6 +19,9 @@ import {
 //
 // `replicas.deploy(member, code)` starts a member with that code, by default the simulation's `machine`. With
 // `upgradeFrom`, members begin with that code.
+//
+// The machines have one command, `sell`, which stores a receipt such as "fixed 9f3a…". Its first word shows which code
+// ran the command. It ends with a random ID, which members that ran the command themselves would not agree on.
 
 /** A `collections` machine with `execution: 'leader'`, whose receipts have this word and a random ID. */
 function salesInTablesOnLeader(word: string) {
@@ -33,7 +36,8 @@ test.each([
   const machine = machineWith('wrong') as ReturnType<typeof salesInDatabase>
 
   await simulateReplicas({ ...withoutFaults, engine, machine }, async (replicas) => {
-    // Each command stores a receipt that begins with its code's word. `words` lists those words, without repetitions.
+    // Deploy the fix, and then roll it back. Receipts that begin with wrong, wrong, fixed, fixed, wrong would give the
+    // words wrong, fixed, wrong.
     const words = await deployUnderLoad(replicas, [machineWith('fixed'), machine])
 
     // The leader's code decides the word. While the members' code differs, a change of leader can bring a word back.
@@ -45,6 +49,7 @@ const migrations = [createSales, 'ALTER TABLE sales ADD note TEXT']
 /** Lets `sell` run in the new code while the cluster still has version 1. */
 const rollout = { from: 1, to: 2, commands: { sell: true } }
 
+// The new code declares `rollout` in both cases. In the second, it also brings the old code along as `previous`.
 test.each([
   { option: 'rollout', extraOptions: {} },
   { option: 'previous', extraOptions: { previous: salesInDatabase('v1') } },
@@ -89,6 +94,7 @@ test('a machine with an immutable state is converted to collections that run on 
   })
 })
 
+// With `execution: 'all'`, every member runs the command, so the fixed member c stores a different receipt.
 test('a member that diverges after a fix suggests the option', async () => {
   const run = simulateReplicas({ ...withoutFaults, machine: salesInTables('all', () => 'wrong') }, async (replicas) => {
     await replicas.replica('a').commands.sell({ item: 'tea' })

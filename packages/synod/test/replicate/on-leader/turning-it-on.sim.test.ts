@@ -69,6 +69,7 @@ test('a deployment that also raises the cluster level fails no call', async () =
 
   await simulateReplicas({ ...withoutFaults, holding, machine: countingMachine('all', counter) }, async (replicas) => {
     await replicas.replica('a').read()
+    // The simulation reads this set whenever a member starts, so each member stops holding when it is deployed.
     holding.clear()
     await deployUnderLoad(replicas, [countingMachine('leader', counter)])
 
@@ -83,6 +84,7 @@ test('until the cluster level is raised, an existing cluster runs commands on ev
     { ...withoutFaults, holding: new Set(['c']), machine: countingMachine('all', counter) },
     async (replicas) => {
       await replicas.replica('a').commands.sell({ item: 'tea' })
+      // Member a gets the option, but c still holds the upgrade.
       replicas.deploy('a', countingMachine('leader', counter))
 
       expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
@@ -90,6 +92,8 @@ test('until the cluster level is raised, an existing cluster runs commands on ev
   )
 })
 
+// Here all members have the option from the start. Their command `sell` stores a receipt with a random ID, so it could
+// not run on every member in the meantime.
 test.each(['a', 'c'])('in a new cluster in which a holds the upgrade, a call on %s waits for it', async (member) => {
   await simulateReplicas(
     { ...withoutFaults, holding: new Set(['a']), machine: salesInDatabase('sale') },

@@ -76,12 +76,13 @@ export function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past:
   return now.slots.flatMap(({ sequence, accepted, prepares, executed: executedText }) => {
     const events: Event[] = []
 
-    // Whether this stage is reached for the first time by this proposal. A proposal is identified by its sequence
-    // number, its primary and its request, so the same request is reported again if a new primary proposes it.
+    // `prepares` lists the replicas that support the accepted request, beginning with the primary that proposed it.
     const [primary] = prepares
-    const isFirstTime = (stage: string): boolean => past.isNew(`${stage} ${sequence} ${primary} ${accepted?.digest}`)
+    // The primary is part of a proposal's name, so the same request is reported again if a new primary proposes it.
+    const proposal = `${sequence} ${primary} ${accepted?.digest}`
 
-    if (accepted !== undefined && isFirstTime('number'))
+    // The numbering is reported for the first replica that accepts it. Only the run's first one gets a headline.
+    if (accepted !== undefined && past.isNew(`number ${proposal}`))
       events.push({
         phrase: phrase`“${accepted.text}” gets number ${sequence}`,
         why: phrase`The primary has proposed it. Each backup now tells the others which request it has for this number (§4.2).`,
@@ -89,7 +90,8 @@ export function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past:
         isKeyEvent: past.isNew('number'),
       })
 
-    if (accepted !== undefined && prepares.length >= quorum && isFirstTime(`prepared ${id}`))
+    // The other two stages are reported for every replica. The first execution of each number gets a headline.
+    if (accepted !== undefined && prepares.length >= quorum && past.isNew(`prepared ${id} ${proposal}`))
       events.push({ phrase: phrase`${[id]} has prepared “${accepted.text}” as number ${sequence}`, tone: 'calm' })
 
     if (executedText !== undefined && sequence > executedBefore && past.isNew(`executed ${id} ${sequence}`))

@@ -62,33 +62,40 @@ function statusOf(isChangingView: boolean, isPrimary: boolean): Pick<Look, 'role
   return isPrimary ? { role: 'leads', words: 'primary' } : { role: 'follows', words: 'backup' }
 }
 
+/**
+ * A slot holds the work on one sequence number: the `accepted` pre-prepare, and the votes so far (`prepares` and
+ * `commits`). Once there are enough votes, they become a certificate (`prepared` and `committed`).
+ */
+type Slot = Partial<PbftState['slots'][number]>
+
 function slotLook(state: PbftState, sequence: number): SlotLook {
+  const slot: Slot = state.slots[sequence] ?? {}
+  const { accepted, requests = {} } = slot
   // An executed request is in the log, which starts after the sequence number `compacted`.
   const executedEntry = state.log[sequence - state.compacted - 1]
-
-  // The slot holds the work in progress: the `accepted` pre-prepare, the votes so far (`prepares` and `commits`), and
-  // the certificates that are made of them once there are enough (`prepared` and `committed`).
-  const { accepted, prepared, committed, requests = {}, prepares = {}, commits = {} } = state.slots[sequence] ?? {}
-
-  // A prepare certificate from an earlier view does not count for the current pre-prepare.
-  const hasCurrentCertificate = prepared !== undefined && prepared.view === accepted?.view
-  const prepareSigners = hasCurrentCertificate
-    ? prepared.prepares.map(({ signer }) => signer)
-    : votersFor(accepted, prepares)
-
-  // Commits can arrive without a pre-prepare. Then count those that agree with the first commit.
-  const commitCertificate = executedEntry?.certificate ?? committed
-  const commitSigners =
-    commitCertificate?.commits.map(({ signer }) => signer) ?? votersFor(accepted ?? Object.values(commits)[0], commits)
 
   return {
     sequence,
     accepted: accepted && { digest: accepted.digest, text: requestText(requests[accepted.digest]) },
     // The primary sends no prepare. Its pre-prepare counts as one.
-    prepares: accepted === undefined ? [] : [primaryOf(state, accepted.view), ...prepareSigners],
-    commits: commitSigners,
+    prepares: accepted === undefined ? [] : [primaryOf(state, accepted.view), ...prepareSigners(slot)],
+    commits: commitSigners(slot, executedEntry?.certificate ?? slot.committed),
     executed: executedEntry && requestText(executedEntry.request),
   }
+}
+
+/** The backups that have prepared the accepted request. A certificate from an earlier view does not count. */
+function prepareSigners({ accepted, prepared, prepares = {} }: Slot): readonly NodeId[] {
+  const hasCurrentCertificate = prepared !== undefined && prepared.view === accepted?.view
+  return hasCurrentCertificate ? prepared.prepares.map(({ signer }) => signer) : votersFor(accepted, prepares)
+}
+
+/** The signers of the commit certificate, or of the matching commits so far if there is none yet. */
+function commitSigners({ accepted, commits = {} }: Slot, certificate: Slot['committed']): readonly NodeId[] {
+  if (certificate !== undefined) return certificate.commits.map(({ signer }) => signer)
+
+  // Commits can arrive without a pre-prepare. Then count those that agree with the first commit.
+  return votersFor(accepted ?? Object.values(commits)[0], commits)
 }
 
 /** The replicas whose votes name the same view and request as the proposal. */

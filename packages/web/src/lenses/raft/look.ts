@@ -47,8 +47,13 @@ export function lookOf(node: RaftNode, _members: readonly NodeId[], host?: unkno
   const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
   const cells = log.slice(-cellsMax).map((entry, i) => cellOf(state, entry, firstCell + i + 1))
 
-  // A membership takes effect as soon as it is in the log. The page shows the voters as changing until the new
-  // membership is committed, and is past the joint phase in which both the old and the new voters have a say.
+  // A membership takes effect as soon as it is in the log, but the page shows the voters as changing until the final
+  // one is committed. For example, when the voters abc become abcd:
+  //
+  //   last membership in the log   `newest`     `voters`   `isReconfiguring`
+  //   the joint one                abc + abcd   abc        true
+  //   the final one, uncommitted   abcd         abc        true
+  //   the final one, committed     abcd         abcd       false
   const newest = membershipAt(state, Infinity)
   const committed = memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))
   const voters = committed?.membership.voters ?? []
@@ -125,19 +130,22 @@ function diskFields({ currentTerm, votedFor = '', log }: RaftNode['durable']): F
  * The responses that a member is counting toward a majority: a candidate's votes, or the members that have confirmed a
  * leader since its oldest waiting read. Undefined if it counts nothing.
  */
-function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, membership?: Membership): Tally | undefined {
+function tallyOf(id: NodeId, state: RaftState, membership?: Membership): Tally | undefined {
+  const { role, votes } = state
   // A joint membership needs two majorities, which one number cannot express.
   if (membership === undefined || isJoint(membership) || role === 'follower') return undefined
 
   const { voters } = membership
-  const needed = majority(voters.length)
-  if (role !== 'leader')
-    return {
-      of: role === 'candidate' ? 'votes' : 'pre-votes',
-      from: voters.filter((voter) => votes[voter] === true),
-      needed,
-    }
+  if (role === 'leader') return readTally(id, state, voters)
+  return {
+    of: role === 'candidate' ? 'votes' : 'pre-votes',
+    from: voters.filter((voter) => votes[voter] === true),
+    needed: majority(voters.length),
+  }
+}
 
+/** The voters that have confirmed the leader for its oldest waiting read. Undefined if no read waits. */
+function readTally(id: NodeId, { reads, progress }: RaftState, voters: readonly NodeId[]): Tally | undefined {
   // A leader numbers its rounds of heartbeats. A read waits until a majority has responded to a certain round, or to a
   // later one. Round 0 means that there is nothing to wait for.
   const round = reads[0]?.round ?? 0
@@ -145,7 +153,7 @@ function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, member
   return {
     of: 'confirmations',
     from: voters.filter((voter) => voter === id || (progress[voter]?.round ?? 0) >= round),
-    needed,
+    needed: majority(voters.length),
   }
 }
 

@@ -1,0 +1,51 @@
+import type { Api } from './api.ts'
+import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
+import { firstKey, keyAfter, type Listing, type Row } from './listing.ts'
+
+// Searches the names of keys for the console.
+
+/** The most keys that one request of a search returns. */
+const searchRequestKeys = 2000
+/** A page of a search ends after this many matches, or this many keys. */
+const searchPage = { matches: 200, keys: 50_000 }
+
+/**
+ * Finds the keys under `prefix` whose names contain `text`, ignoring case. The API has no such filter, so the names are
+ * fetched and scanned here. `pages` multiplies the limits of `searchPage`. `searched` counts the keys that were
+ * scanned.
+ */
+export async function searchKeys(
+  api: Pick<Api, 'range'>,
+  prefix: Base64,
+  text: string,
+  pages: number,
+): Promise<Listing & { readonly searched: number }> {
+  const end = base64Of(prefixEnd(bytesOf(prefix)))
+  const wanted = text.toLowerCase()
+  const rows: Row[] = []
+  const isFull = (): boolean => rows.length >= pages * searchPage.matches
+  let next: Base64 | undefined = prefix === '' ? firstKey : prefix
+  let count = 0
+  let searched = 0
+
+  while (next !== undefined && !isFull() && searched < pages * searchPage.keys) {
+    const response = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
+    if (searched === 0) count = Number(response.count ?? 0)
+    const { kvs = [], more = false } = response
+
+    const scanned: Row[] = []
+    for (const { key } of kvs) {
+      const row = { key, isFolder: false }
+      scanned.push(row)
+      if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(row)
+      if (isFull()) break
+    }
+    searched += scanned.length
+
+    // Unless the whole range has been scanned, the search resumes after the last key that it has looked at.
+    const isRangeFinished = scanned.length === kvs.length && !more
+    next = isRangeFinished ? undefined : keyAfter(scanned.at(-1))
+  }
+
+  return { rows, next, count, searched }
+}
