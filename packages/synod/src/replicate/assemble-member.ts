@@ -9,7 +9,7 @@
  */
 import { engines, memberPartsOf } from '../assembly/index.ts'
 import { isByzantineEngine } from '../core/index.ts'
-import { hashOf, notesIn, ReplicatedMachine } from '../machine/index.ts'
+import { hashOf, notesIn, ReplicatedMachine, type MachineObserver } from '../machine/index.ts'
 import { Member } from '../member/index.ts'
 import { OutcomeGuard } from './agreement/outcome-guard.ts'
 import { Quarantine } from './agreement/quarantine.ts'
@@ -22,8 +22,8 @@ import type { ReplicaParts } from './replica-parts.ts'
 import type { Signals } from './signals.ts'
 
 /**
- * The member rejects an operation if this many are in flight. That should not happen to commands, or to the records of
- * performed effects. Each of the two waits at a limit of its own, 5,000, so this one is higher than their sum.
+ * The member rejects an operation if this many are in flight. The limit is meant never to be reached: at most 5,000
+ * commands are in flight, and at most 5,000 records of performed effects. Further ones wait outside the member.
  */
 const operationsMax = 12_000
 
@@ -108,20 +108,25 @@ function createMachine(
     // A storage uses `enter` to call into the member. It may do so while the member is still handling an event, so the
     // call is put off.
     enter: (call) => queueMicrotask(() => host.enter(call)),
-    observer: {
-      applied: () => signals.applied.emit(),
-      changed: () => signals.changed.emit(),
-      concluded: (call, outcome) => signals.concluded.emit({ call, outcome }),
-      batchApplied: (text, outcomes) => signals.batchApplied.emit({ text, outcomes }),
-      queriesOrdered: (text, index) => signals.queriesOrdered.emit({ text, index }),
-      emitted: () => signals.emitted.emit(),
-      replaced: () => signals.replaced.emit(),
-      raised: (level) => signals.raised.emit(level),
-      migrated: (version, failure) => signals.migrated.emit({ version, failure }),
-      timerRejected: (name, command, error) => signals.timerRejected.emit({ name, command, error }),
-      timerDropped: (name) => signals.timerDropped.emit(name),
-      thrown: (error) => log.debug('`apply` threw an error', { error }),
-      reachedKind: (kind) => parts.markKind?.(kind),
-    },
+    observer: signallingObserver(parts, signals),
   })
+}
+
+/** Passes on what happens in the machine. Nearly every event becomes the signal of the same name. */
+function signallingObserver(parts: ReplicaParts, signals: Signals): MachineObserver {
+  return {
+    applied: () => signals.applied.emit(),
+    changed: () => signals.changed.emit(),
+    concluded: (call, outcome) => signals.concluded.emit({ call, outcome }),
+    batchApplied: (text, outcomes) => signals.batchApplied.emit({ text, outcomes }),
+    queriesOrdered: (text, index) => signals.queriesOrdered.emit({ text, index }),
+    emitted: () => signals.emitted.emit(),
+    replaced: () => signals.replaced.emit(),
+    raised: (level) => signals.raised.emit(level),
+    migrated: (version, failure) => signals.migrated.emit({ version, failure }),
+    timerRejected: (name, command, error) => signals.timerRejected.emit({ name, command, error }),
+    timerDropped: (name) => signals.timerDropped.emit(name),
+    thrown: (error) => parts.log.debug('`apply` threw an error', { error }),
+    reachedKind: (kind) => parts.markKind?.(kind),
+  }
 }

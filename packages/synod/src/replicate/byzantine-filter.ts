@@ -1,15 +1,7 @@
 import { Malformed, type Index, type Membership, type NodeId } from '../core/index.ts'
 import { readUntrustedEntry, type EntryFilter, type MachineState, type Operation } from '../machine/index.ts'
+import { mayPropose, type Decided } from './byzantine-permissions.ts'
 import { membersWithout } from './upgrade/features.ts'
-import { mayRaise } from './upgrade/level-support.ts'
-import { isMajorityKind, maySwitch, supportersOf } from './upgrade/versions.ts'
-
-/** What the consensus engine has established about a decided log entry. */
-interface Decided {
-  readonly proposer: NodeId
-  /** The membership at the entry's log index. Undefined if the engine no longer knows it. */
-  readonly membership: Membership | undefined
-}
 
 /**
  * A member proposes its commands in a session. It needs only one, and a few more if responses are lost. A faulty member
@@ -18,10 +10,12 @@ interface Decided {
 const sessionsPerMemberMax = 64
 
 /**
- * Clients sign their calls in _batches_, and this limits the batches in one entry. The members remember only so many
- * signing clients, and evict the oldest. A faulty member could invent many clients, and so push a real one out before
- * its batch is applied. With this limit, that takes hundreds of entries, and the other members can propose the real
- * client's batch in between.
+ * Clients sign their calls in _batches_, and this limits the batches in one entry. It slows down this attack:
+ *
+ * 1. The members remember a limited number of signing clients, and evict the oldest.
+ * 2. A faulty member invents many clients, and so pushes a real one out before its batch is applied.
+ *
+ * With the limit, that takes hundreds of entries. The other members can propose the real client's batch in between.
  */
 export const batchesPerEntryMax = 256
 
@@ -93,85 +87,12 @@ function opensTooMany(operations: readonly Operation[], proposer: NodeId, state:
   for (const operation of operations) {
     if (operation.type !== 'open') continue
 
-    // `opening` is how often the member had been started before it opened a session. The new session closes those from
-    // the member's earlier starts, so only the others count.
+    // A session's `opening` numbers the start of the member in which it was opened. A session from start 3 closes that
+    // member's sessions from the starts 1 and 2, so those do not count.
     const sessions = [...state.sessions.owners.values()]
     const kept = sessions.filter(({ member, opening }) => member === proposer && opening >= operation.opening)
     opened++
     if (kept.length + opened > sessionsPerMemberMax) return true
   }
   return false
-}
-
-function mayPropose(
-  operation: Operation,
-  index: Index,
-  { proposer, membership }: Decided,
-  state: MachineState,
-): boolean {
-  switch (operation.type) {
-    case 'open':
-      return operation.member === proposer
-    case 'command': {
-      if (precedesFirstVersion(state, membership)) return false
-
-      // The session must be the proposer's. One without an owner has expired, and the machine handles that.
-      const owner = state.sessions.owners.get(operation.session)?.member
-      return owner === undefined || owner === proposer
-    }
-    case 'signedCommands':
-    case 'orderedQueries':
-      return !precedesFirstVersion(state, membership)
-    case 'digest':
-      // A member may report only its own checksum, and only for a state from before this entry.
-      return operation.digest.member === proposer && operation.digest.index < index
-    case 'upgrade':
-      // This switches the cluster to a new version of the machine. Each voter advertises the `kind` of state that its
-      // code has for that version, and a member with another kind would stop. So the kind must be the majority's.
-      if (membership === undefined || !isMajorityKind(membership, operation.version, operation.kind)) return false
-      return maySwitch(membership, operation.version)
-    case 'raise':
-      // This raises the cluster's level, which says what features of Synod the members may use.
-      return membership !== undefined && mayRaise(membership, operation.level)
-    case 'performed':
-    case 'fire':
-    case 'fireInVersion':
-    case 'suspendTimers':
-    case 'resumeTimers':
-    case 'retryTimers':
-    case 'dropTimers':
-    case 'attemptTimers':
-      // PBFT has no effects or timers.
-      return false
-    case 'run':
-    case 'repeat':
-      // These belong to `execution: 'leader'`. Under PBFT, the state changes only by commands that all members run.
-      return false
-    case 'retainKeys':
-      // This sets how long idempotency keys are kept. Forbidding it would not help, because a faulty member can also
-      // make keys expire by proposing a wrong time. The other members set the retention back.
-      return true
-    case 'inputs':
-    case 'clock':
-    case 'compare':
-    case 'votes':
-    case 'content':
-    case 'nothing':
-      return true
-  }
-}
-
-/**
- * Whether a new cluster has yet to switch to the first version of the machine. For example, the state starts at version
- * 0, while the members' code has only version 1. A command at this point would halt them all, so it must be skipped.
- *
- * It is not enough that this member's code lacks the state's version, because this member may be the only one with the
- * wrong code. It must then halt at the command, and not skip a command that the others apply. So the command is skipped
- * only if no correct voter is known to support the version.
- */
-function precedesFirstVersion(state: MachineState, membership: Membership | undefined): boolean {
-  if (state.isSupported || membership === undefined) return false
-
-  // If fewer than a third of the voters claim to support the version, they may all be faulty.
-  return 3 * supportersOf(membership, state.version).length < membership.voters.length
 }

@@ -4,8 +4,6 @@ import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/
 import { checkName } from './names.ts'
 import { silent, type ReplicateOptions } from './options.ts'
 
-// Validates the options of `replicate`. `checkOptions` is the entry point.
-
 /** The part of `ReplicateOptions` that `checkOptions` reads, without the machine's type parameters. */
 type OptionsToCheck = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
@@ -42,6 +40,28 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
   leaderPriority: anyValue,
   acceptRevertedMajority: anyValue,
   holdUpgrade: anyValue,
+}
+
+/**
+ * Checks the options of `replicate`, and returns the parsed addresses. Throws a `TypeError` that says what to change.
+ */
+export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
+  checkTypes({ ...options, machine })
+
+  // A likely misspelling of one of these three names is an error, because starting without the option can have effects
+  // that cannot be undone.
+  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
+  // Any other unknown option only causes a warning, because existing programs may pass one.
+  checkReleasedOptions('replicate', options, knownOptions)
+
+  if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
+  for (const name of Object.keys(options.members)) checkName(name)
+
+  checkPriority(engine, options.leaderPriority)
+  if (faultModels[engine].isByzantine) checkByzantine(engine, options)
+  else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
+
+  return checkAddresses(options)
 }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
@@ -118,31 +138,6 @@ function checkVersions(versions: unknown): void {
   if (!isValid) throw new TypeError('machine.versions must be a list of positive integers in ascending order')
 }
 
-/**
- * Checks the options of `replicate`, and returns the parsed addresses. Throws a `TypeError` that says what to change.
- */
-export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
-  checkTypes({ ...options, machine })
-
-  // Released programs may pass unknown options, so those only cause a warning. A likely misspelling of one of these
-  // three names is an error, because starting without the option can have effects that cannot be undone.
-  checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
-  checkReleasedOptions('replicate', options, knownOptions)
-
-  if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
-  for (const name of Object.keys(options.members)) checkName(name)
-
-  checkPriority(engine, options.leaderPriority)
-  if (options.acceptRevertedMajority === true && faultModels[engine].isByzantine)
-    throw new TypeError(
-      `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,
-    )
-  if (faultModels[engine].isByzantine) checkByzantine(engine, options)
-  else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
-
-  return checkAddresses(options)
-}
-
 function checkPriority(engine: EngineName, priority = 0): void {
   if (!Number.isInteger(priority) || priority < 0 || priority > 1000)
     throw new TypeError(`leaderPriority must be an integer from 0 to 1000, not ${JSON.stringify(priority)}`)
@@ -157,6 +152,11 @@ function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machi
   const { members, signing, perform, join = false, insecure = false } = options
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
+
+  if (options.acceptRevertedMajority === true)
+    throw new TypeError(
+      `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,
+    )
 
   // A joining member learns about the cluster from the other members in its list, and needs `min` of them to outvote a
   // faulty one. The list also includes the joining member itself, so it must be one longer.

@@ -82,6 +82,8 @@ export class LocalMember {
     })
   }
 
+  // What the member knows about itself and its peers
+
   get status(): EngineStatus {
     return this.member.status
   }
@@ -132,28 +134,11 @@ export class LocalMember {
     return nameIn(this.self) === this.self && this.incarnation() === 1
   }
 
+  // Giving the member work
+
   /** Publishes this member's name, addresses and features to its peers. Call it inside `enter`, or before it opens. */
   publish(description: MemberDescription): void {
     this.member.publish(description)
-  }
-
-  get callsInFlight(): number {
-    return this.calls.size
-  }
-
-  /** Whether no call is in flight, and nobody is in `waitFor`. */
-  get isIdle(): boolean {
-    return this.calls.size === 0 && this.waits.isEmpty
-  }
-
-  /** The error for new calls after `end`, when the member has stopped. Undefined before that. */
-  get refusal(): Rejected | undefined {
-    return this.stopReason === undefined ? undefined : new Rejected(this.stopReason, { code: 'stopping' })
-  }
-
-  /** The error for new calls from the moment the member begins to close, which is earlier than `refusal`. */
-  get closingRefusal(): Rejected | undefined {
-    return this.member.refusal
   }
 
   /** Proposes an operation, and waits until this member has applied it. */
@@ -241,6 +226,30 @@ export class LocalMember {
       this.enter(() => ask(settle))
     })
     return this.explained(response)
+  }
+
+  get callsInFlight(): number {
+    return this.calls.size
+  }
+
+  /** Whether no call is in flight, and nobody is in `waitFor`. */
+  get isIdle(): boolean {
+    return this.calls.size === 0 && this.waits.isEmpty
+  }
+
+  // Stopping, in two steps
+  //
+  // 1. The member begins to close. It rejects new work with `closingRefusal`, but completes the calls in flight.
+  // 2. The member has stopped, and `end` is called. The remaining calls fail, and new ones get `refusal`.
+
+  /** The error for new calls once the member has begun to close. Undefined before that. */
+  get closingRefusal(): Rejected | undefined {
+    return this.member.refusal
+  }
+
+  /** The error for new calls once the member has stopped. Undefined before that. */
+  get refusal(): Rejected | undefined {
+    return this.stopReason === undefined ? undefined : new Rejected(this.stopReason, { code: 'stopping' })
   }
 
   /**

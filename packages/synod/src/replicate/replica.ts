@@ -1,6 +1,6 @@
 import { engines } from '../assembly/index.ts'
-import type { Halt } from '../core/index.ts'
-import { clockMax, handlersOf, type ReplicatedMachine } from '../machine/index.ts'
+import type { Halt, Logger } from '../core/index.ts'
+import { clockMax, handlersOf, type MachineState, type ReplicatedMachine } from '../machine/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { Comparison } from './agreement/comparison.ts'
 import { Hints } from './agreement/hints.ts'
@@ -87,7 +87,7 @@ export class Replica {
 
   /** Each part gets only parts that were built before it. Throws if the machine's initial state is invalid. */
   constructor(parts: ReplicaParts) {
-    const { code, host, log, timeout, description, holdUpgrade = false } = parts
+    const { code, host, log, timeout, holdUpgrade = false } = parts
     const { faultModel } = engines[parts.engine]
     const { isByzantine } = faultModel
     const { state, signals } = this
@@ -102,24 +102,17 @@ export class Replica {
     this.local = new LocalMember(member, machine.state, host, signals, state)
     watchMember(member, signals)
 
-    // The parts for time and upgrades. `Advertisement` tells the peers what this member's code and release support.
-    const shared = { member: this.local, machine: machine.state, signals, log }
+    // What nearly every part needs. The parts see the member through `local`, and most need only the machine's state.
+    const shared: SharedParts = { member: this.local, machine: machine.state, signals, log }
+
+    // The parts for time and upgrades.
     const catchUp = new CatchUp(member, signals)
     const clock = new ClusterClock({ ...shared, host })
-    // The option may be a fraction or Infinity, but the log needs an integer within the range of its clock.
-    const requestedRetention = parts.keyRetention ?? defaultKeyRetentionMs
-    const keyRetention = Math.min(Math.ceil(requestedRetention), clockMax)
-    const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
-    const advertisement = new Advertisement({ ...shared, ...offer })
-    // The _cluster level_ says which of Synod's features are turned on. A cluster that was restored from a backup would
-    // reuse the IDs of effects until the feature `lineages` is on, so raising its level is urgent.
-    const isUrgent = (): boolean => parts.isRestored === true && !machine.state.rules.lineages
-    const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
-    const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
+    const keyRetention = keyRetentionOf(parts)
+    const { levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock)
     this.clock = clock
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
-    new OldCodeWatch({ ...shared, code }).start()
 
     // The parts that check that all members have the same state, and reject the same commands.
     const hints = new Hints({ ...shared, code, runtime: host.runtime, isByzantine })
@@ -132,7 +125,7 @@ export class Replica {
     const transitions = new Transitions({ ...shared, state, catchUp, comparison, levelRaiser, versionSwitch })
     this.transitions = transitions
 
-    // The parts that serve the user, as far as `state` allows: calls, streams, timers and effects.
+    // The parts that serve the user, as far as `state` allows: commands, reads and streams.
     const serving = { ...shared, state, transitions }
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
@@ -149,6 +142,7 @@ export class Replica {
     this.subscriptions = new Subscriptions({ ...serving, host })
     this.events = new Events({ ...serving, watched: member, versionSwitch })
 
+    // The leader's work. These parts run on signals alone, so nothing needs to refer to them.
     const { perform, concurrentEffects = 16, effectTimeout = defaultEffectTimeoutMs } = parts
     const leading = { ...serving, events: this.events }
     new Timers({ ...leading, execution, code, clock }).start()
@@ -187,6 +181,44 @@ export class Replica {
     for (const stream of [this.changes, this.events, this.subscriptions]) stream.end(errorMessage)
     this.end.resolve(reason)
   }
+}
+
+interface SharedParts {
+  readonly member: LocalMember
+  readonly machine: MachineState
+  readonly signals: Signals
+  readonly log: Logger
+}
+
+/** Builds and starts the parts that upgrade the cluster, to a new release of Synod or a new version of the machine. */
+function buildUpgradeParts(
+  parts: ReplicaParts,
+  shared: SharedParts,
+  clock: ClusterClock,
+): { levelRaiser: LevelRaiser; versionSwitch: VersionSwitch } {
+  const { code, host, description, holdUpgrade = false } = parts
+  const { isByzantine } = engines[parts.engine].faultModel
+
+  // The advertisement tells the peers what this member's code and release support.
+  const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention: keyRetentionOf(parts) }
+  const advertisement = new Advertisement({ ...shared, ...offer })
+
+  // The _cluster level_ says which of Synod's features are turned on. A cluster that was restored from a backup would
+  // reuse the IDs of effects until the feature `lineages` is on, so raising its level is urgent.
+  const isUrgent = (): boolean => parts.isRestored === true && !shared.machine.rules.lineages
+  const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
+
+  const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
+  new OldCodeWatch({ ...shared, code }).start()
+  return { levelRaiser, versionSwitch }
+}
+
+/**
+ * How long idempotency keys are kept, in milliseconds. The option may be a fraction or Infinity, but the log needs an
+ * integer within the range of its clock.
+ */
+function keyRetentionOf({ keyRetention }: ReplicaParts): number {
+  return Math.min(Math.ceil(keyRetention ?? defaultKeyRetentionMs), clockMax)
 }
 
 function whyStopped(reason: Halt | undefined): string {

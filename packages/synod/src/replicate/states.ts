@@ -6,7 +6,13 @@
  * These states only decide what the replica offers to the user. Its member takes part in consensus in every state but
  * `stopped`.
  *
- * Most of them exist for one of two reasons:
+ * The usual path is the following. A replica skips the two states in brackets if it has nothing to wait for.
+ *
+ * ```text
+ * catchingUp -> [awaitingUpgrade] -> [comparing] -> serving -> closing -> stopped
+ * ```
+ *
+ * `disputed` and `repairing` occur only after members have diverged. Most states exist for one of two reasons:
  *
  * - Members compare the data in their state machines to detect divergence. A replica holds back while its data is not
  *   confirmed, or may be wrong.
@@ -27,7 +33,10 @@ export type StateName =
   | 'comparing'
   /** It has caught up, and nothing holds back its work. */
   | 'serving'
-  /** Its data has differed from a peer's, and no majority has decided between them. This survives a restart. */
+  /**
+   * Its data has differed from a peer's, and no majority has decided between them. A marker file makes this state
+   * survive a restart (agreement/quarantine.ts).
+   */
   | 'disputed'
   /**
    * `repairFromPeers` has set its data aside, and a majority has yet to confirm the new data. This survives a restart.
@@ -41,7 +50,7 @@ export type StateName =
 // The causes that several transitions share. All causes are only documentation: the code checks just that a transition
 // is listed.
 const upgradeDue = 'the level or the version must change first'
-const unconfirmed = 'its data is not confirmed yet'
+const awaitsConfirmation = 'its data is not confirmed yet'
 const differenceFound = 'a comparison finds different data, and no majority for this replica’s'
 const doubtEnded = 'a majority has the same data, or a member has gone back to a build that cannot compare'
 const snapshotInstalled = 'a peer’s snapshot has replaced its data'
@@ -57,15 +66,15 @@ const memberStopped = 'the member has stopped'
 const transitions: { readonly [From in StateName]: { readonly [To in StateName]?: string } } = {
   catchingUp: {
     awaitingUpgrade: `it has caught up, and ${upgradeDue}`,
-    comparing: `it has caught up, and ${unconfirmed}`,
+    comparing: `it has caught up, and ${awaitsConfirmation}`,
     serving: 'it has caught up, and has no data to compare',
-    disputed: `an earlier run has left the file \`unconfirmed\`, or ${differenceFound}`,
+    disputed: `an earlier run has ended in this state, or ${differenceFound}`,
     repairing: 'a repair has left the file `repairing`',
     closing: closedMeanwhile,
     stopped: memberStopped,
   },
   awaitingUpgrade: {
-    comparing: `the upgrade is done or postponed, and ${unconfirmed}`,
+    comparing: `the upgrade is done or postponed, and ${awaitsConfirmation}`,
     serving: 'the upgrade is done or postponed',
     disputed: differenceFound,
     repairing: peersUpgraded,

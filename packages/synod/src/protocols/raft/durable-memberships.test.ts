@@ -13,7 +13,10 @@ import { initialState } from './state.ts'
 // log ended. `at(index, term)` is an entry's position, and `hardState(term)` is the term and vote that every record
 // has.
 
-/** The repair of a member that knows that it has lost its log, which reached the index `through`. */
+/**
+ * What a member records once it has found that its log is lost, and has to get the entries up to `through` again. The
+ * other fields say that it still knows its term and vote, and waits for no peer's report.
+ */
 const repairThrough = (through: number) => ({
   through,
   bounded: true,
@@ -52,8 +55,12 @@ test('a log that is rebuilt from index 1 begins with the membership in its first
 })
 
 describe("a log that begins before its segment's head", () => {
-  // The entries 6 to 8 are a command and a change of the voters, in two steps. They were still queued for the disk when
-  // the head was written, so they follow it. The head knows only the final membership.
+  // The entries 6 to 8 were still queued for the disk when the head was written, so they follow it in the journal:
+  //
+  //   index       6        7      8
+  //   entry       command  joint  final
+  //
+  // The head knows only the final membership. So only a snapshot can tell which one was in effect before entry 7.
   const before = simpleMembership(['a', 'b', 'c'])
   const joint = { ...simpleMembership(['a', 'd', 'e']), outgoing: before.voters }
   const final = simpleMembership(['a', 'd', 'e'])

@@ -24,7 +24,11 @@ import { initialState, type RaftState } from './state.ts'
 //
 // The journal consists of segment files, and old ones are deleted. So each segment begins with a _head_: a record of
 // the type `checkpoint`, with all persistent state except the log. A head describes the state in memory when its
-// segment is started. Records that were still queued for the disk then follow the head, although they are older.
+// segment is started. Records that were still queued for the disk then follow the head, although they are older. Here,
+// the entries 9 and 10 were queued:
+//
+//   segment 1:  head (log ends at 0),  entries 1-8
+//   segment 2:  head (log ends at 10), entries 9-10, entry 11
 //
 // A record _attaches_ if the log has the entry, by index and term, that the record continues from.
 //
@@ -35,13 +39,19 @@ import { initialState, type RaftState } from './state.ts'
 // - If the next record has the entries 9 and 10, it does not attach. The log stays at entry 5, but the member now knows
 //   that the log had ended at entry 10. Once started, it gets the missing entries from its peers (repair.ts).
 //
-// Four fields of `state.repair` hold such findings. The others serve the later exchange with the peers.
+// Three fields of `state.repair` hold such findings. The lost log reached at least the index `through`, and if
+// `bounded`, no further. `hardState` says that the latest term and vote are known. In the second case above:
 //
-// - `through`: the lost log reached at least this index.
-// - `bounded`: the lost log also reached no further.
-// - `hardState`: the latest term and vote, which Raft calls its hard state, are known.
-// - `noted`: an earlier startup has found the gap, and noted that in a `repairing` record. The records after that note
-//   were written without the lost data, so they say nothing about it.
+//   after reading   through  bounded  hardState
+//   the gap         5        false    false
+//   entries 9-10    10       true     true
+//
+// The member then _notes_ the loss in a `repairing` record, which sets a fourth field, `noted`. From then on, it writes
+// its records without the lost data. For example, its leader sends entry 6 again, and the member appends that to entry
+// 5. At the next startup, this record attaches, but it must not clear the repair: the entries 7 to 10 are still
+// missing. So once `noted` is set, an ordinary record neither clears the repair, nor sets `bounded` or `hardState`.
+
+// Applying records to an intact state
 
 /** Applies a record to the state. The record must attach to the log, which `restore` checks during recovery. */
 export function applyRecord(state: RaftState, record: Durable): void {
@@ -128,6 +138,8 @@ function isNothingRestored(state: RaftState): boolean {
 function attaches(state: RaftState, index: Index, term: Term): boolean {
   return index < state.compacted.index || termAt(state, index) === term
 }
+
+// Replaying a journal at startup
 
 /** Applies a record from a journal that may have gaps. */
 export function restore(state: RaftState, written: Durable): void {
@@ -282,6 +294,8 @@ function withKnownLength(repair: Repair, index: Index): Repair {
   return { ...repair, through: Math.max(repair.through, index), bounded: repair.noted ? repair.bounded : true }
 }
 
+// Damage that the host reports
+
 /** Called when part of the journal is unreadable. Later records may show what it contained. */
 export function loseRecords(state: RaftState): void {
   const { repair } = state
@@ -322,6 +336,8 @@ function giveUpLog(state: RaftState): void {
   }
 }
 
+// After the last record
+
 /** Called after the last record. The state machine starts from the snapshot, so the log must continue from it. */
 export function connectLogToSnapshot(state: RaftState): void {
   const base = positionOf(state.snapshot)
@@ -357,6 +373,8 @@ function beginAfterSnapshot(state: RaftState): void {
   const membership = state.snapshot?.membership ?? membershipOf(state)
   beginAfter(state, base, { index: base.index, membership })
 }
+
+// Reading the persistent state
 
 /** A copy of the persistent part of a state, to which further records can be applied. */
 export function durablePart(state: RaftState): RaftState {

@@ -30,6 +30,15 @@ import { record, type RaftContext } from './raft-context.ts'
 // - A member that has lost records is _under repair_ (repair.ts), and neither votes nor campaigns. If most members are,
 //   the operator can allow a _recovery election_ (recovery.ts), in which they do. `state.recovery` is `due` on a member
 //   that is to start one.
+//
+// Two timers drive all this:
+//
+//   timer     role       when it fires
+//   election  leader     the leader checks that a quorum has responded (`checkQuorum`)
+//   election  any other  the member starts an election (`onElectionTimeout`)
+//   lease     follower   `heardFromLeader` is cleared, so the member considers candidates again
+
+// Waiting for a leader
 
 /**
  * Restarts the election timer. The timeout is random, so that split votes are rare and resolved quickly (§5.2).
@@ -69,6 +78,8 @@ export function suspectLeader(raft: RaftContext): void {
   const rank = voters.filter((id) => id < env.self).length
   env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
 }
+
+// Following
 
 /** Becomes a follower in `term`, which may be the current one. Pass undefined as `leader` if it is not known. */
 export function becomeFollower(raft: RaftContext, term: Term, leader: NodeId | undefined): void {
@@ -118,6 +129,8 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
   env.setTimer('lease', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 
+// Campaigning
+
 /**
  * Called when the election timer fires. A leader uses this timer for CheckQuorum. Any other member starts an election
  * from its first step, even a candidate. With Pre-Vote, a partitioned candidate therefore does not keep raising its
@@ -134,7 +147,8 @@ export function onElectionTimeout(raft: RaftContext): void {
   // A member that may not campaign only forgets the silent leader. That is the case if it is ineligible to lead, for
   // example because its disk is full.
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
-  // It is also the case if the member is under repair, waits for a recovery election, or is not a voter.
+  // `mustNotCampaign` holds while the member is under repair, or waits for a recovery election. `mayCampaign` asks a
+  // different question: whether the membership makes it a voter.
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
 
   // A recovery election always begins with a pre-vote, even if the option is off.
@@ -197,6 +211,8 @@ function requestVotes(raft: RaftContext, request: Pick<RequestVote, 'term' | 'pr
     else env.send(voter, { type: 'requestVote', ...request, lastLogIndex, lastLogTerm })
   }
 }
+
+// Voting
 
 /** RequestVote RPC, receiver (Figure 2). */
 export function onRequestVote(raft: RaftContext, message: RequestVote, from: NodeId): void {
@@ -273,6 +289,8 @@ function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: Reques
   const last = lastPosition(state)
   return lastLogIndex > 0 && lastLogIndex === last.index && lastLogTerm === last.term
 }
+
+// Counting the votes, and leading
 
 /** Counts a vote or refusal in the current election. Responses from earlier elections are ignored. */
 export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {

@@ -12,7 +12,8 @@ import type { AppendEntries } from './messages.ts'
 // - The leader has committed an entry beyond the length that it reported, without b's help. A quorum then has an entry
 //   that any candidate from before the loss lacked, and refuses that candidate.
 //
-// In b's `repair` state, the flag `hardState` becomes true in either case. `awaiting` lists the peers that have not
+// `withDamagedB('abc')` is a cluster in which a leads term 1, and b is isolated, so that it gets only what a test hands
+// it. In b's `repair` state, `hardState` says that b may acknowledge, and `awaiting` lists the peers that have not
 // reported. Once `bounded` is true, `through` is the highest index that the lost log can have reached.
 //
 // `world.partition(group)` connects only the members of that group, and `world.run` takes milliseconds.
@@ -36,6 +37,7 @@ describe('with a silent peer', () => {
   test('an entry that is committed beyond the report of the leader is enough', () => {
     const world = withDamagedB('abcde')
 
+    // The leader reports two entries, and then commits a third one.
     world.raft('b').receive(report('abcde'), 'a')
     world.raft('b').receive(heartbeat({ leaderCommit: 3 }), 'a')
 
@@ -66,6 +68,7 @@ describe('with a silent peer', () => {
   test('an idle leader appends the entry that the repair needs', () => {
     const world = withDamagedB('abcde')
 
+    // e stays silent, and no client proposes anything. So only a no-op can be committed beyond the leader's report.
     world.partition(['a', 'b', 'c', 'd'])
     world.run(500)
 
@@ -74,6 +77,7 @@ describe('with a silent peer', () => {
 
   test('a member whose term has run ahead of the leader is repaired after an election', () => {
     const world = withDamagedB('abcde')
+    // b adopts the term of this report. It then rejects the leader of term 1, which steps down.
     world.raft('b').receive(report('abcde', { term: 5 }), 'd')
 
     world.partition(['a', 'b', 'c', 'd'])

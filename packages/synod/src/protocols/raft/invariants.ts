@@ -256,9 +256,11 @@ export const monotonicity: Invariant<RaftNode> = {
 interface SeenVoter {
   /** The vote that the node has cast in each term. */
   readonly votes: Map<Term, NodeId>
-  // The disk at the previous check.
+  /** The term on the disk at the previous check. */
   term: Term
+  /** Whether the disk then had lost records. */
   wasUnderRepair: boolean
+  /** Whether the disk then had a vote for that term. */
   hadVote: boolean
 }
 
@@ -320,6 +322,9 @@ export const oneVoteATerm: Invariant<RaftNode> = {
 
 /**
  * Whatever is committed is on the disks of a quorum (§5.3): the copies that a leader counts survive a loss of power.
+ *
+ * The check runs whenever a leader commits a higher index than any before. It looks only at that entry, because a disk
+ * that has it has all earlier ones too.
  */
 export const durableQuorum: Invariant<RaftNode> = {
   name: 'durable quorum',
@@ -358,8 +363,11 @@ export const durableQuorum: Invariant<RaftNode> = {
       // Normally the entry needs a quorum of the membership from before this event.
       if (isOnQuorum(before, index)) return undefined
 
-      // But within one event, a leader may commit the entry of that membership, append the next membership, and commit
-      // further entries. The old membership then counts only for its own entry, and the new one for the rest.
+      // But the membership may change in the middle of an event. For example, one acknowledgement can do all this:
+      //
+      // 1. It commits entry 1, a joint membership (`before`), which needs a quorum of that membership.
+      // 2. The leader therefore appends the final membership (`after`), which takes effect at once.
+      // 3. Entry 2 (`index`) is already on a quorum of the final membership, so it is committed too.
       if (isOnQuorum(before, before.index) && isOnQuorum(after, index)) return undefined
       return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(before.membership)}`
     }

@@ -189,13 +189,16 @@ export const snapshotMembership: Invariant<RaftNode> = {
     const checked = new Map<NodeId, SnapshotId>()
     return ({ id, state }) => {
       for (const { index, membership } of state.memberships) {
-        // Collect the committed memberships. The one from before the start of the log may carry a snapshot's index
-        // instead of its entry's. So take only those that are still in the log, and the cluster's initial one.
+        // Collect the committed memberships, but only those whose index is really that of their entry. Suppose that
+        // entry 4 changes the membership, and a node then installs a snapshot at 9. That node lists the membership with
+        // the index 9. So take only those that are still in the log, and the cluster's initial one at index 0. An added
+        // node has an empty membership at index 0, which does not count.
         const hasExactIndex = index > state.compacted.index || (index === 0 && membership.voters.length > 0)
         const isNewlyCommitted = index <= state.commitIndex && !decided.has(index)
         if (hasExactIndex && isNewlyCommitted) decided.set(index, fullText(membership))
       }
 
+      // Compare each new snapshot with the last committed membership at or before its index.
       const { snapshot } = state
       if (snapshot === undefined || checked.get(id) === snapshot) return undefined
       checked.set(id, snapshot)

@@ -10,6 +10,14 @@ import { expectRecorded } from '../../../test/fixtures/scripts/test-scripts.ts'
 //
 // A _simple_ change alters at most one voter. A _joint_ change may alter more: the cluster enters a joint membership,
 // which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it.
+//
+// This is the second change of a script. Its result is the membership, and then each member with the number of the
+// change that added it. `expectRecorded` plays a script, and compares the results with those in the file.
+//
+//   joint auto b=voter c=voter
+//   ----
+//   voters a b c; outgoing a; leaves by itself
+//   followed: a since 1, b since 2, c since 2
 
 const folder = new URL('testdata/membership/', import.meta.url)
 const etcdCounterparts = [
@@ -24,7 +32,10 @@ const etcdCounterparts = [
   'simple-up-and-down.txt',
 ]
 
-/** Parses a step such as `a=voter` or `a=joining@contact`: a member, what it becomes, and optionally its address. */
+/**
+ * Parses a step such as `a=voter` or `a=joining@contact`: a member, what it becomes, and optionally its address.
+ * `joining` is a learner that is to become a voter, and `same` changes only the address.
+ */
 function stepOf(word: string): MembershipStep {
   const found = /^(?<id>[a-z])=(?<become>voter|learner|joining|gone|same)(@(?<contact>\w+))?$/.exec(word)?.groups
   const { id = '', become = '', contact } = found ?? {}
@@ -56,10 +67,7 @@ function perform(membership: Membership, verb: string, words: readonly string[])
   return enterJoint(membership, autoLeave, words.slice(autoLeave ? 1 : 0).map(stepOf))
 }
 
-/**
- * Returns a result as the scripts record it. Its second line lists all members, each with the number of the change that
- * added it, as in `followed: a since 1, b since 2`.
- */
+/** Returns the two lines of a result, as in the example at the top. */
 function describeMembership(membership: Membership, since: ReadonlyMap<NodeId, number>): string {
   const { voters, outgoing, learners, learnersNext, joining, autoLeave, contacts } = membership
   const lists = { voters, outgoing, learners, 'learners next': learnersNext, joining }

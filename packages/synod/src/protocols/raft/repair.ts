@@ -106,9 +106,9 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // The report lists the latest committed membership and all later ones. If a member is in none of them, the
-  // asker will not wait for that member's report, and relies on us never to vote for it. We must keep to that after a
-  // restart too, so our journal must say that the membership is committed. The record is written only if it is missing,
+  // The report lists the latest committed membership and all later ones. Suppose that d has been removed, and is in
+  // none of them. The asker then does not wait for d's report, and relies on us never to vote for d. To keep to that
+  // after a restart, our journal must say that the removal is committed. That record is written only if it is missing,
   // so that a member with a full disk can usually still respond.
   const memberships = placedMembers(openMemberships(state))
   const committedMembershipIndex = memberships[0]?.index ?? 0
@@ -174,10 +174,13 @@ function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: N
  *
  * The leader's log has every entry that this member can have helped to commit, so its length settles step 2.
  *
- * For step 1, the member waits until the leader commits an entry beyond that length. The leader appended that entry
- * after its report, and so after the loss. This member acknowledges nothing meanwhile, so a quorum of the other voters
- * has the entry. A candidate that got a forgotten vote asked for it before the loss, with a log that lacked the entry.
- * That quorum refuses such a request, so the forgotten vote can no longer decide an election.
+ * For step 1, the member waits until the leader commits an entry beyond that length. For example:
+ *
+ * 1. This member votes for a candidate, and then loses its records, including that vote.
+ * 2. The leader reports a log of 20 entries. So entry 21 is created after the loss, and the candidate's request for
+ *    votes describes a log without it.
+ * 3. The leader commits entry 21. This member acknowledges nothing meanwhile, so a quorum of the other voters has it.
+ * 4. That quorum refuses the candidate's request, so the forgotten vote can no longer decide an election.
  */
 export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
   const { state, env } = raft

@@ -44,6 +44,9 @@ import type { Progress } from './state.ts'
 // - `replicate`: it sends entries without waiting for acknowledgements, as far as the window allows.
 // - `snapshot`: the follower needs entries that were compacted, and is offered a snapshot instead.
 //
+//   probe --accepted--> replicate --an append is rejected or lost--> probe
+//   probe or replicate --the next entry is compacted--> snapshot --installed--> replicate
+//
 // `env.send` holds a message back until earlier records are durable, and `env.sendAhead` does not wait for the disk.
 
 /** A new leader's initial view of a member (Figure 2). No entry is known to match, and it probes from the log's end. */
@@ -447,9 +450,9 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
 
 /** Whether a successful response with this `matchIndex` shows that the follower has accepted the current probe. */
 function acceptsProbe(raft: RaftContext, follower: NodeId, progress: Progress, matchIndex: Index): boolean {
-  // On a slow link, a heartbeat can overtake the probe, and the response may be to that heartbeat. Probing must then
-  // continue. Appends from before the probe may still be on the link too, and will be rejected. In the mode
-  // `replicate`, each of those rejections would make the leader resend the whole window.
+  // While the probe is still queued on a slow link, the response may be to a heartbeat that has overtaken it. It is too
+  // early to return to the mode `replicate` then. Appends from before the probe may be queued too, and will be
+  // rejected. In that mode, each of those rejections would make the leader resend the whole window.
   const isOvertaken = progress.inflight.length > 0 && isInTransit(raft.env, follower)
   return matchIndex >= progress.nextIndex - 1 && !isOvertaken
 }
@@ -472,8 +475,9 @@ function handleRejection(raft: RaftContext, progress: Progress, rejection: Rejec
 
 /** Handles the rejection of an index that the follower has already acknowledged. */
 function handleRejectedMatch(progress: Progress, rejection: Rejection, round: number): void {
-  // `matchRound` is the round in which that acknowledgement arrived. A request from that round or an earlier one may
-  // have reached the follower before the entries did, so its rejection is out of date.
+  // `matchRound` is the round in which that acknowledgement arrived. Suppose that entry 10 was acknowledged in round 5.
+  // A request from round 5 or earlier may have reached the follower before entry 10 did, so its rejection is out of
+  // date. A request from round 6 cannot have.
   if (round <= progress.matchRound) return
 
   // This request was sent after the acknowledgement, so the follower has lost entries that it had acknowledged.
@@ -483,7 +487,14 @@ function handleRejectedMatch(progress: Progress, rejection: Rejection, round: nu
 
 /**
  * The index to probe next. If the leader also has entries of the follower's conflicting term, it is the index after the
- * last of them. Otherwise it is the index that the follower has suggested.
+ * last of them. Otherwise it is the index that the follower has suggested. Here, the follower rejects index 6, and
+ * reports that it has term 2 there, which begins at index 2. The leader's term 2 ends at index 3, so it resumes at 4:
+ *
+ * ```text
+ * index     1 2 3 4 5 6
+ * leader    1 2 2 3 3 3
+ * follower  1 2 2 2 2 2
+ * ```
  */
 function afterConflict(raft: RaftContext, { conflictTerm, conflictIndex }: Rejection): Index {
   if (conflictTerm === undefined) return conflictIndex

@@ -23,34 +23,59 @@ describe('a violation of the voting rules is detected for', () => {
     expect(violation('one vote a term', voted('b'), voted('c'))).toBe('a votes for b and c in 1')
     expect(violation('one vote a term', voted('b'), voted('b'))).toBeUndefined()
   })
+})
 
-  test('one vote a term, unless a repair replaces a lost vote with one for the winner', () => {
-    const voted = (votedFor: string): RaftNode[] => [node('a', {}, { currentTerm: 2, votedFor })]
-    // The disk of a is damaged: it has lost its vote, and is under repair.
-    const lost = [node('a', {}, { currentTerm: 2, repair: { hardState: true } as RaftState['repair'] })]
-    const cWon = [node('c', leader)]
+// Damage can erase a vote from a disk. The node is then _under repair_ until its peers have restored what it has lost.
+// Each history below is a sequence of steps, most of which show the disk of a.
+describe('one vote a term', () => {
+  const onDiskOfA = (disk: Partial<RaftState>): RaftNode[] => [node('a', {}, disk)]
+  const votesForB = onDiskOfA({ currentTerm: 2, votedFor: 'b' })
+  const votesForC = onDiskOfA({ currentTerm: 2, votedFor: 'c' })
+  const bWins = [node('b', leader)]
+  const cWins = [node('c', leader)]
+  const check = (...history: RaftNode[][]): string | undefined => violation('one vote a term', ...history)
+  const doubleVote = 'a votes for b and c in 2'
 
-    expect(violation('one vote a term', voted('b'), cWon, lost, voted('c'), voted('c'))).toBeUndefined()
-    // The second vote is a violation if c has not won yet, if the first vote was not lost, or if it is for a loser.
-    expect(violation('one vote a term', voted('b'), lost, voted('c'), cWon)).toBe('a votes for b and c in 2')
-    expect(violation('one vote a term', voted('b'), cWon, voted('c'))).toBe('a votes for b and c in 2')
-    expect(violation('one vote a term', voted('c'), cWon, lost, voted('b'))).toBe('a votes for c and b in 2')
+  describe('unless a repair replaces a lost vote with one for the winner', () => {
+    const losesVote = onDiskOfA({ currentTerm: 2, repair: { hardState: true } as RaftState['repair'] })
+
+    test('allows that second vote', () => {
+      expect(check(votesForB, cWins, losesVote, votesForC, votesForC)).toBeUndefined()
+    })
+
+    test('is violated if the candidate has not won yet', () => {
+      expect(check(votesForB, losesVote, votesForC, cWins)).toBe(doubleVote)
+    })
+
+    test('is violated if the first vote was not lost', () => {
+      expect(check(votesForB, cWins, votesForC)).toBe(doubleVote)
+    })
+
+    test('is violated if the second vote is for a loser', () => {
+      expect(check(votesForC, cWins, losesVote, votesForB)).toBe('a votes for c and b in 2')
+    })
   })
 
-  test('one vote a term, unless the vote was lost, and its repair ended in an earlier term', () => {
-    const voted = (votedFor: string, currentTerm = 2): RaftNode[] => [node('a', {}, { currentTerm, votedFor })]
-    // The disk of a is damaged: it has lost term 2 with its vote, and is under repair.
-    const lost = [node('a', {}, { currentTerm: 1, repair: { hardState: false } as RaftState['repair'] })]
-    const intactInTerm1 = voted('d', 1)
-    const bWon = [node('b', leader)]
+  // Such a repair has made sure that the candidate of the lost term can no longer win.
+  describe('unless the vote was lost, and its repair ended in an earlier term', () => {
+    const losesTerm2 = onDiskOfA({ currentTerm: 1, repair: { hardState: false } as RaftState['repair'] })
+    const intactInTerm1 = onDiskOfA({ currentTerm: 1, votedFor: 'd' })
 
-    expect(violation('one vote a term', voted('b'), lost, intactInTerm1, voted('c'))).toBeUndefined()
-    // The second vote is a violation if the repair ends in term 2, if there was no repair, or if b has won term 2.
-    expect(violation('one vote a term', voted('b'), lost, voted('c'))).toBe('a votes for b and c in 2')
-    expect(violation('one vote a term', voted('b'), intactInTerm1, voted('c'))).toBe('a votes for b and c in 2')
-    expect(violation('one vote a term', voted('b'), bWon, lost, intactInTerm1, voted('c'))).toBe(
-      'a votes for b and c in 2',
-    )
+    test('allows that second vote', () => {
+      expect(check(votesForB, losesTerm2, intactInTerm1, votesForC)).toBeUndefined()
+    })
+
+    test('is violated if the repair ends in the term of the lost vote', () => {
+      expect(check(votesForB, losesTerm2, votesForC)).toBe(doubleVote)
+    })
+
+    test('is violated if there was no repair', () => {
+      expect(check(votesForB, intactInTerm1, votesForC)).toBe(doubleVote)
+    })
+
+    test('is violated if the first candidate has won', () => {
+      expect(check(votesForB, bWins, losesTerm2, intactInTerm1, votesForC)).toBe(doubleVote)
+    })
   })
 })
 

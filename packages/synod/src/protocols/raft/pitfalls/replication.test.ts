@@ -8,7 +8,7 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 // time pass, and `deliver()` only delivers the messages in `packets`. `cut.add('a>b')` drops those from a to b.
 //
 // A leader first _probes_ a follower with one append at a time. In the mode `replicate`, it sends several without
-// waiting. `inflight` lists those that are not acknowledged.
+// waiting. `inflight` lists those that are not acknowledged. `reach(condition)` delivers until the condition holds.
 
 // Goal: a late or shorter append does not truncate entries that were acknowledged since (async-raft fix 9540c904).
 // Method: the test plays the leader, and repeats its first append after a later one.
@@ -48,6 +48,19 @@ describe('pitfall B3: only a conflict truncates the log', () => {
 // heartbeat_resp_recovers_from_probing). Method: links silently drop messages in each replication mode, and then only
 // time passes.
 describe('pitfall B12: lost appends', () => {
+  /**
+   * Makes the leader a send heartbeats, which stay in flight. Only then are the earlier messages delivered and
+   * answered. So a response never belongs to the latest heartbeat.
+   */
+  function heartbeatWithSlowRoundTrip(world: World): void {
+    const earlier = world.packets.splice(0)
+    world.fire('a', 'heartbeat')
+    const latest = world.packets
+    world.packets = earlier
+    world.deliver()
+    world.packets = latest
+  }
+
   test('lost appends are sent again after the follower responds to heartbeats', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
@@ -89,16 +102,9 @@ describe('pitfall B12: lost appends', () => {
     world.start('c')
     expect(world.state('a').progress['c']).toMatchObject({ mode: 'probe', inflight: { length: 1 } })
 
-    // Each heartbeat is delivered only after the next one was sent.
-    for (let i = 0; i < 6; i++) {
-      const earlier = world.packets.splice(0)
-      world.fire('a', 'heartbeat')
-      const latest = world.packets
-      world.packets = earlier
-      world.deliver()
-      world.packets = latest
-    }
+    for (let i = 0; i < 6; i++) heartbeatWithSlowRoundTrip(world)
 
+    // c has the no-op of a's second term.
     expect(world.state('c').commitIndex).toBe(2)
   })
 

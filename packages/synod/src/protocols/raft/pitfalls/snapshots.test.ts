@@ -61,8 +61,9 @@ describe('pitfall F3: two snapshots in quick succession', () => {
     }
     world.compact('a')
 
-    // c never receives the snapshot. The test responds to heartbeats in c's name, so that the leader regards it as
-    // active.
+    // The snapshot is at index 4, after the no-op and three commands. c never receives it, because the link from a to c
+    // stays cut. The test responds to heartbeats in c's name, so that the leader regards c as active, notices that its
+    // appends were lost, and offers the snapshot.
     world.cut.delete('c>a')
     world.cut.add('a>c')
     const { currentTerm: term } = world.state('a')
@@ -73,7 +74,8 @@ describe('pitfall F3: two snapshots in quick succession', () => {
     }
     expect(world.state('a').progress['c']).toMatchObject({ mode: 'snapshot', snapshot: { index: 4 } })
 
-    // After one newer snapshot, the offer stands. After the second, it is replaced.
+    // After one newer snapshot the offer stands, so that a download can finish. After the second it is replaced, so
+    // that a slow follower cannot block compaction.
     world.propose('a', 4)
     world.deliver()
     world.compact('a')

@@ -4,9 +4,9 @@ import type { TellTerm } from '../messages.ts'
 
 // A member that may have forgotten a vote waits for a report from every peer that could still use that vote.
 //
-// b has lost the end of its journal, and asks for reports with `askTerm`. The tests play its peers. A report lists the
-// newest membership that the peer knows to be committed, and any later ones. In b's `repair` state, `awaiting` lists
-// the missing reports, and `hardState` stays false while b waits.
+// `withDamagedB('abc')` is a cluster of a, b and c, in which b has lost the end of its journal. b asks for reports with
+// `askTerm`, and the tests play its peers. In b's `repair` state, `awaiting` lists the peers whose reports are missing,
+// and `hardState` stays false while b waits. `mayAcknowledge` says that the wait is over.
 
 /** A report that lists these memberships: the newest one that the peer knows to be committed, and any later ones. */
 function reportListing(...memberships: TellTerm['memberships']): TellTerm {
@@ -27,24 +27,27 @@ describe('a removed peer of a member under repair', () => {
   // The memberships before and after the removal of d, each with the index of its entry.
   const before = { index: 1, members: ['a', 'b', 'c', 'd'] }
   const after = { index: 2, members: ['a', 'b', 'c'] }
+  const removalCommitted = reportListing(after)
+  const removalUncommitted = reportListing(before, after)
 
   test('is awaited until every peer knows that its removal is committed', () => {
     const world = withDamagedB('abcd')
 
-    world.raft('b').receive(reportListing(after), 'a')
-    world.raft('b').receive(reportListing(before, after), 'c')
+    world.raft('b').receive(removalCommitted, 'a')
+    world.raft('b').receive(removalUncommitted, 'c')
     expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
 
-    world.raft('b').receive(reportListing(after), 'c')
+    world.raft('b').receive(removalCommitted, 'c')
     expect(mayAcknowledge(world)).toBe(true)
   })
 
   test('is asked about again, because a peer that has responded may since have learned of its removal', () => {
     const world = withDamagedB('abcd')
-    for (const peer of ['a', 'c']) world.raft('b').receive(reportListing(before, after), peer)
+    for (const peer of ['a', 'c']) world.raft('b').receive(removalUncommitted, peer)
     world.deliver()
     const earlier = world.sent('askTerm').length
 
+    // The timer makes b ask again: not only the silent d, but also a and c.
     world.raft('b').timeout('repair')
     world.deliver()
 

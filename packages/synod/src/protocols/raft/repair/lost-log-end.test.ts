@@ -32,6 +32,7 @@ describe('a member that has lost the end of its log', () => {
     makeLastRecordUnreadable(world, 'b')
     world.start('b')
 
+    // Both peers report, and a has the higher values.
     world.raft('b').receive({ type: 'tellTerm', term: 7, lastIndex: 20, memberships: [] }, 'a')
     world.raft('b').receive({ type: 'tellTerm', term: 3, lastIndex: 9, memberships: [] }, 'c')
 
@@ -54,8 +55,9 @@ describe('a member that has lost the end of its log', () => {
     world.crash('b')
     expect(b.journal.some(({ type }) => type === 'repairing')).toBe(false)
 
-    // A real member writes a checkpoint at every startup. Suppose that this, but nothing after it, has reached the
-    // disk.
+    // A real member writes a checkpoint at every startup, before the `repairing` record. Suppose that only the
+    // checkpoint has reached the disk. The journal then has the entries 1 and 2, the hole, and a checkpoint whose log
+    // ends at entry 2. b must not conclude from that checkpoint that the hole was empty.
     const notYetNoted = { ...present(state.repair, 'it is damaged'), noted: false }
     writeToDisk(world, 'b', { ...checkpointOf(state), repair: notYetNoted })
     world.start('b')

@@ -34,9 +34,9 @@ describe('a member whose hole held a membership change', () => {
 describe('a member that joined later, and whose hole held everything that it knew about the cluster', () => {
   /**
    * Adds d to a cluster, and crashes it. The first record of its journal, which names no member, stays readable. The
-   * others become unreadable, up to the position `lastLost` if that is given.
+   * next `recordsLost` records become unreadable, which by default are all the others.
    */
-  function withDamagedD({ lastLost = Infinity } = {}): World {
+  function withDamagedD({ recordsLost = Infinity } = {}): World {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.add('d')
@@ -45,14 +45,15 @@ describe('a member that joined later, and whose hole held everything that it kne
     world.run(1000)
     world.crash('d')
     const d = world.member('d')
-    for (const at of d.journal.keys()) if (at > 0 && at <= lastLost) d.unreadable.add(at)
+    for (const at of d.journal.keys()) if (at > 0 && at <= recordsLost) d.unreadable.add(at)
     return world
   }
 
   const termAndVote: Durable = { type: 'hardState', currentTerm: 1, votedFor: undefined }
 
   test('is repaired by the leader if a later record shows how far its log went', () => {
-    const world = withDamagedD({ lastLost: 2 })
+    // The hole has d's first entries. The records of later entries are readable, but d has no log to add them to.
+    const world = withDamagedD({ recordsLost: 2 })
 
     world.start('d')
     expect(world.state('d')).toMatchObject({ log: [], repair: { bounded: true, hardState: true, awaiting: [] } })
@@ -76,6 +77,7 @@ describe('a member that joined later, and whose hole held everything that it kne
   test('is repaired by the leader when its newest vote is lost too', () => {
     const world = withDamagedD()
 
+    // d needs reports, but knows no peer that it could ask. It has to wait until the leader contacts it.
     world.start('d')
     expect(world.state('d').repair).toMatchObject({ hardState: false, awaiting: [] })
 
@@ -95,8 +97,8 @@ describe('a member that joined later, and whose hole held everything that it kne
       repair: undefined,
     }
     const world = withDamagedD()
+    // The journal becomes: the first record, a hole, the checkpoint that names the members, and a second hole.
     writeToDisk(world, 'd', laterCheckpoint, termAndVote)
-    // The last record is the second hole.
     makeLastRecordUnreadable(world, 'd')
 
     world.start('d')

@@ -26,14 +26,17 @@ describe('a member with a hole before its snapshot', () => {
     const { currentTerm, votedFor, snapshot } = b.durable
     const hole = recordOfEntry(b.journal, 4)
 
-    // Rebuild the journal, so that its readable entries end at index 3, and the record with entry 4 is a hole. Only the
-    // final record of an earlier repair mentions the snapshot, which is at index 6.
+    // Rebuild the journal, so that only its last record mentions the snapshot:
+    //
+    //   entries 1 to 3, a hole (entry 4), a `repaired` record with the snapshot at index 6
     b.journal = b.journal.slice(0, hole + 1)
     b.unreadable.add(hole)
     writeToDisk(world, 'b', { type: 'repaired', currentTerm, votedFor, last: { index: 6, term: 1 }, snapshot })
 
     world.start('b')
     expect(world.raft('b').status).toMatchObject({ repairing: true, lastIndex: 6, compacted: 6 })
+
+    // Three more commands get the indexes 7 to 9. b appends them after the snapshot.
     for (let i = 6; i <= 8; i++) {
       world.propose('a', i)
       world.deliver()
@@ -94,18 +97,21 @@ describe('a member whose snapshot cannot be read', () => {
     world.crash('b')
     world.member('b').snapshotUnreadable = true
     world.start('b')
-    // The start has written the `repairing` record. Run until the first entries of the new log are on disk.
+    // b's journal now ends with the record of its snapshot, and the `repairing` record that this start has written.
     const lossRecord = world.member('b').journal.length - 1
+    const snapshotRecord = lossRecord - 1
+
+    // Run until the first entries of b's new log are on disk.
     const firesTimers = true
     world.reach(() => world.member('b').durable.log.length > 0, firesTimers)
     expect(world.raft('b').status.repairing).toBe(true)
 
     world.crash('b')
-    // Lose the `repairing` record, and the snapshot's record before it. The later records continue from the start of
-    // the new log, which must not be taken as proof that it is complete.
+    // Lose both records. The journal then has the old log, a hole, and the first entries of the new log. Those entries
+    // fit the old log, but b must not take that as proof that the hole was harmless.
     const { unreadable } = world.member('b')
     unreadable.add(lossRecord)
-    unreadable.add(lossRecord - 1)
+    unreadable.add(snapshotRecord)
     world.start('b')
     expect(world.raft('b').status).toMatchObject({ repairing: true })
 
