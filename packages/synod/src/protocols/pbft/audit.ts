@@ -25,8 +25,13 @@ import {
 // paper has no such audit.
 //
 // There are two kinds of contradiction:
-// - A replica votes for two different digests in the same phase, view and sequence number, or at the same checkpoint.
-// - A replica commits a request, and later sends a view-change message that does not report that request.
+// - A double vote, found as records are added (`addVote`). For example, b signs a prepare for the request x, and one
+//   for y, both for sequence number 7 in view 2. Two digests for one checkpoint are a double vote too.
+// - A concealed commit, found at the end (`findConcealedCommit`). For example, b commits x in view 2, and then asks for
+//   view 3 with a view-change message that does not report x. The next primary could then replace x.
+//
+// The journals are not trusted: a faulty replica may hand in messages that it has forged in another replica's name. So
+// a replica is accused only after both of its signatures have been verified.
 //
 // A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
 

@@ -68,6 +68,8 @@ const storedRequestBytesMin = digestBytes
 const stableBytesMin = numberBytes + digestBytes + lengthBytes
 const viewChangeBytesMin = numberBytes + stableBytesMin + 3 * lengthBytes
 
+// Requests, votes and certificates
+
 export function writeRequest({ command, content, signature }: Request, out: Writer): void {
   out.command(command)
   out.flag(content === 'contact')
@@ -150,6 +152,8 @@ export function readEntry(input: Reader): Entry {
   return { certificate, request: readOptional(input, readRequest) }
 }
 
+// View changes
+
 export function writeViewChange({ view, signer, stable, prepared, signature }: ViewChange, out: Writer): void {
   out.u53(view)
   out.text(signer)
@@ -179,6 +183,8 @@ export function readNewView(input: Reader): NewView {
   const prePrepares = readList(input, prePrepareBytesMin, readPrePrepare)
   return { type: 'newView', view, viewChanges, prePrepares, signature: readSignature(input) }
 }
+
+// Snapshots
 
 export function writeVouch({ index, digest, vouchers, asks }: Vouch, out: Writer): void {
   out.u53(index)
@@ -278,6 +284,8 @@ function writeNextVoters({ at, voters }: NextVoters, out: Writer): void {
 function readNextVoters(input: Reader): NextVoters {
   return { at: input.u53(), voters: input.nodes() }
 }
+
+// Segment heads
 
 /** Flags for the optional fields at the end of a segment head. */
 const headFlags = { voting: 1, first: 2 } as const
@@ -387,6 +395,8 @@ function readHeadSlot(input: Reader): HeadSlot {
     })),
   }
 }
+
+// Signatures and digests
 
 function writeSignatures(list: readonly Signed[], out: Writer): void {
   out.u32(list.length)

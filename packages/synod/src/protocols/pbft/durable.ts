@@ -31,14 +31,16 @@ import { extendedHistory, nullRequest } from './statements.ts'
 // sequence number. `state.replicas` lists the replicas that vote now. A replica is "joining" while its membership is
 // empty, which it is until a peer has sent it a snapshot.
 //
-// A damaged disk leaves a gap in the journal. The replica then goes through a "repair", in three steps:
-// 1. `lose` discards the state and sets `state.repair`. The records after the gap are only searched for newer voters,
-//    because the replica must still find its peers.
-// 2. A `repairing` record with `isAnew` begins the repair. Records after that one are applied as usual.
-// 3. The replica catches up without voting, and a `repaired` record ends the repair.
+// A damaged disk leaves a gap in the journal. The replica then goes through a "repair": it starts over, and catches up
+// from its peers without voting. The journal of a repaired replica is replayed like this:
 //
-// After `fold` come the handling of a gap, and then `apply`, which has the effect of each type of record. The file ends
-// with the functions that copy the persistent state (`durablePart`, `headOf`) and check new records (`assertForward`).
+//     part of the journal        state.repair        effect
+//     records before the gap     undefined           They are applied.
+//     the gap                    isBegun: false      `lose` discards the state, except for the voters.
+//     records after the gap      isBegun: false      They are only searched for newer voters (`skipAfterGap`).
+//     `repairing` with `isAnew`  isBegun: true       The state starts over from the head in this record.
+//     records of the repair      isBegun: true       They are applied.
+//     `repaired`                 undefined           The replica may vote again.
 
 /** Applies a record to the state, both at run time and when replaying the journal. */
 export function fold(pbft: Folding, record: Durable): void {
@@ -55,6 +57,8 @@ export function fold(pbft: Folding, record: Durable): void {
   enterNextConfiguration(pbft)
 }
 
+// Handling a gap in the journal
+
 /** Handles data loss on disk: the replica discards all its state except who its peers are. */
 export function lose(state: PbftState): void {
   resetState(state, knownVotersOf(state))
@@ -67,16 +71,16 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 }
 
 /**
- * Returns the repair if the voters that it has found on the damaged disk may be more recent than `state.membership`.
- * That is so until the replica has caught up, in one of two ways. Otherwise returns undefined.
+ * Returns the repair as long as the membership that it found on the damaged disk may be more recent than
+ * `state.membership`. Returns undefined if there is no repair, or once the replica has caught up with that membership.
  */
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
 
-  // It may be waiting for a peer's snapshot, and has no membership until then.
+  // A replica that catches up from a peer's snapshot has no membership until it has installed the snapshot.
   if (isJoining(state)) return repair
 
-  // Or it may be replaying the peers' log from the first request, and so pass through outdated peer addresses. The
+  // A replica that replays the peers' log from the first request passes through outdated peer addresses. The
   // replay has caught up when the replica executes a request that it signed after the loss. That sets `bound`.
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
   return isReplaying ? repair : undefined
@@ -132,6 +136,8 @@ function skipSnapshot(state: PbftState, repair: Repair, { executed }: Snapshot):
   const isNewer = executed.configuration > repair.configuration
   resetState(state, isNewer || isBlank(state) ? executed : repair)
 }
+
+// The effect of each type of record
 
 function apply(pbft: Folding, record: Durable): void {
   const { state } = pbft
@@ -356,6 +362,8 @@ function foldHead(state: PbftState, head: Head): void {
   }
 }
 
+// Copying the persistent state
+
 /** Copies the persistent part of a state. Further records can be applied to the copy. */
 export function durablePart(state: PbftState): PbftState {
   // `slotAt` creates an empty slot in the state that it is given, here a temporary one.
@@ -421,6 +429,8 @@ export function headOf(state: PbftState): Head {
   const first = state.configuration === 0 ? state.first : undefined
   return { type: 'head', ...copiedFields, decided, executed, voting, first, slots }
 }
+
+// Checking a new record before it is applied
 
 /** Asserts that the record does not contradict anything that this replica has already sent. */
 export function assertForward(state: PbftState, record: Durable): void {

@@ -15,10 +15,12 @@ import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 // `requestOf(world, member, text, number)` signs a request. A link counts as busy while its `backlog` is above zero.
 //
-// The status timer fires once per interval of 100 ms. A request is late after 2 intervals. A large request is allowed
-// extra intervals for each transfer over the network.
+// Each firing of the status timer ends one interval. A small request is forwarded and timed in interval 2.
 
-/** Is allowed 2 extra intervals for each transfer: twice the 100 ms that it takes on the slowest supported link. */
+/**
+ * A request of this size is allowed 2 extra intervals for each transfer: first from its member to the backup, and then
+ * from the backup to the primary. Over a busy link, it is therefore forwarded in interval 4, and timed in interval 6.
+ */
 const largeText = 'x'.repeat(125_000)
 
 /**
@@ -64,7 +66,6 @@ test('a large request is forwarded once over a link that stays busy, and is time
 
   tell(world, 'd', 'b', requestOf(world, 'd', largeText))
 
-  // The request is late after 2 + 2 intervals, and then gets 2 more to reach the primary.
   expect(watchBackup(world)).toEqual({ forwarded: [4], timed: 6 })
 })
 
@@ -102,6 +103,7 @@ test('a request that is withheld or has no predecessor does not make the primary
 
 test('a backup stops timing a request once another one with the same number is executed', () => {
   const world = pbftWorld('abcd')
+  // The faulty d signs two requests with the same number. b waits for one, but the primary orders the other.
   tell(world, 'd', 'b', requestOf(world, 'd', 'one'))
   tell(world, 'd', 'a', requestOf(world, 'd', 'another'))
   passStatusIntervals(world, 'b', 2)

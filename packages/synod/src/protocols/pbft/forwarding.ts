@@ -20,12 +20,20 @@ import type { Waiting } from './state.ts'
 //
 // For its own request, a replica's first step is to send the request again to all replicas (`resendOwnIfDelayed`).
 //
-// All times are counted in status intervals, the period of the replica's main timer. A waiting request has three ages:
-// - `age` counts from when the request began to wait, or from the start of the view if that is later. It times step 2.
-// - `ageOfOrigin` times step 1. It equals `age`, except that for our own request it includes the time that the request
-//   was queued behind our earlier ones.
-// - `ageAtPrimary` times step 3. It counts from when the primary is known to have the request, or was sent a copy, and
-//   is undefined until then.
+// All times are counted in status intervals, the period of the replica's main timer. For example, between nearby
+// replicas and with the default options, the steps happen in these intervals:
+//
+//     request                 grace period   1. forwarded   2. late   3. overdue
+//     small                   0              2              2         2
+//     125 kB, idle link       2              2              4         4
+//     125 kB, busy link       2              4              4         6
+//
+// A waiting request has three ages, one for each step:
+// 1. `ageOfOrigin` counts from when the request arrived, or from the start of the view if that is later. For our own
+//    request, it includes the time that the request was queued behind our earlier ones.
+// 2. `age` is the same, but without that time in the queue.
+// 3. `ageAtPrimary` counts from when the primary is known to have the request, or was sent a copy. It is undefined
+//    until then.
 
 /**
  * No step is taken for a request that is younger than this. A request may arrive just before an interval ends, so an

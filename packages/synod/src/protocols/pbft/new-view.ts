@@ -33,6 +33,14 @@ export interface Inheritance {
  * For each sequence number, picks the request that was prepared in the highest view across all view-change messages, or
  * the null request if there is none. This preserves decisions: a decided request was prepared by f + 1 honest replicas,
  * and every quorum includes one of them.
+ *
+ * For example, if the highest stable checkpoint is at 3:
+ *
+ *     sequence number    4              5              6
+ *     a has prepared     x in view 5
+ *     b has prepared     y in view 7
+ *     c has prepared                                   z in view 1
+ *     result             y              null request   z
  */
 export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
   const stable = highestStableCheckpoint(viewChanges)

@@ -17,12 +17,19 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 // A quorum of commits decides the request (`onCommit`). The first two phases order requests within a view, and the
 // third preserves that order across view changes.
 //
+// The replica's state for one sequence number is a "slot". A backup fills in its fields in this order:
+//
+//     field        is set when                                   the backup then
+//     proposed     the pre-prepare arrives                       fetches the request, if that is missing
+//     accepted     it has the request too                        sends its prepare
+//     prepared     it has quorum − 1 matching prepares           sends its commit
+//     committed    it has a quorum of commits (at any time)      executes the request in its turn
+//
 // Terms:
-// - A "sequence number" is a position in the common order, and a "slot" is the replica's state for one of them.
-// - A "request number", `command.sequence`, counts the requests of one member, which is called their "origin".
+// - A "sequence number" is a position in the common order. A "request number", `command.sequence`, is unrelated: it
+//   counts the requests of one member, which is called their "origin".
 // - Each member's oldest unexecuted request is in `state.waiting`. A member may "pipeline", that is, send further
 //   requests without waiting for that one. Those are in `state.queues`.
-// - A slot holds a pre-prepare as `proposed` when it arrives, and as `accepted` once its request is stored too.
 // - The "null request" is a no-op that only fills a sequence number.
 // - `state.changing` is set during a view change, and `state.repair` while the replica recovers from a loss of data.
 //
@@ -41,6 +48,8 @@ export function isInWindow({ state, options }: PbftContext, sequence: Sequence):
   if (next !== undefined && sequence > next.at) return false
   return sequence > stable.sequence && sequence <= stable.sequence + options.window
 }
+
+// Phase 1: the primary sends pre-prepares
 
 /** On the primary, assigns sequence numbers to waiting requests, and then to those that are queued behind them. */
 export function orderRequests(pbft: PbftContext): void {
@@ -126,6 +135,8 @@ export function orderedRequestNumbers(state: PbftState, origin: NodeId): number[
   return ordered
 }
 
+// Phase 2: the backups accept the pre-prepare, and exchange prepares
+
 /** Accepts one pre-prepare for each view and sequence number, from the view's primary. */
 export function onPrePrepare(pbft: PbftContext, message: PrePrepare, from: NodeId): void {
   const { state } = pbft
@@ -133,7 +144,8 @@ export function onPrePrepare(pbft: PbftContext, message: PrePrepare, from: NodeI
   if (state.changing !== undefined || view !== state.view || from !== primaryOf(state, view)) return
   if (from === pbft.env.self || !isInWindow(pbft, sequence)) return
 
-  // Before its restart, this replica may have sent a prepare for another request in the `forgotten` range.
+  // A prepare is sent before it is on disk, so a restart can erase it. `forgotten` is the range of sequence numbers in
+  // which that may have happened. A new prepare there could contradict the erased one.
   if (isInRange(state.forgotten, message)) return
 
   const slot = slotAt(state, sequence)
@@ -256,6 +268,8 @@ export function onPrepare(pbft: PbftContext, message: Prepare, from: NodeId): vo
 function isAuthentic(pbft: PbftContext, phase: 'prepare' | 'commit', message: Prepare | Commit, from: NodeId): boolean {
   return from === pbft.env.self || isPhaseSignedBy(pbft, phase, message, from, message.signature)
 }
+
+// Phase 3: the replicas exchange commits
 
 /**
  * Sends the commit once the request is "prepared": the replica has the pre-prepare and quorum − 1 matching prepares.

@@ -6,7 +6,8 @@ import type { Request } from './messages.ts'
 import { queueOf } from './pipelining.ts'
 
 // A distant member sends further requests while its first is in flight. A "pipelined" request names its predecessor in
-// `after`, and a "plain" one does not. a is the primary. The tests deliver messages and fire timers by hand.
+// `after`, and a "plain" one does not. After a problem, the member "pauses" its pipeline: it sends a request only once
+// the previous one has been executed.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
@@ -22,7 +23,9 @@ function withThreeInFlight(): PbftWorld {
   return world
 }
 
+/** d's request with this number. */
 const plain = (world: PbftWorld, sequence: number): Request => requestOf(world, 'd', 'x', sequence)
+/** The same request, marked as following d's previous one. */
 const pipelined = (world: PbftWorld, sequence: number): Request => ({ ...plain(world, sequence), after: sequence - 1 })
 
 /** The numbers of the commands that d has executed, in order. */
@@ -86,16 +89,18 @@ test('a skipped request pauses the pipeline', () => {
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 })
 
-// Metadata, such as a member's contact, is never pipelined, because the member is not told when it is executed. If the
-// commands did not pause for it, a busy member could never publish it.
+// With `publishContact(text, number)`, a member sends a request with its own metadata, such as its address. That
+// request must be the only one in flight. If the commands did not pause for it, a busy member could never send it.
 test('the pipeline drains for metadata, and no command follows metadata', () => {
   const world = withThreeInFlight()
 
+  // The metadata must wait for the three requests, and further commands must wait for the metadata.
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 4)).toBe(false))
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
   world.deliverAll()
-  // The refused metadata has paused the pipeline for two status intervals.
+  // The pause for the metadata ends after two status intervals. So the command below is refused only because the
+  // metadata is in flight.
   passStatusIntervals(world, 'd', 2)
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 6)).toBe(true))
   expect(propose(world, 'd', 'x', 7)).toBe(false)

@@ -8,9 +8,15 @@ import { isExecuted, type PbftState, type Queued } from './state.ts'
 // is far from the others may "pipeline": it sends further requests without waiting. Each of them names the number of
 // the request that it comes `after`, and the primary orders them in that order.
 //
-// Every replica keeps a member's oldest request in `state.waiting`, and the later ones in `state.queues`. Backups blame
-// the primary only for a late request in `state.waiting`, so a faulty member cannot use its queue to get the primary
-// replaced. Queued requests are executed like any others, so safety does not depend on the queue.
+// Every replica keeps a member's oldest request in `state.waiting`, and the later ones in `state.queues`. For example,
+// if the member d sends its requests 7, 8 and 9:
+//
+//                             waiting['d']    queues['d']
+//     all have arrived        7               8 (after 7), 9 (after 8)
+//     7 has been executed     8               9 (after 8)
+//
+// Backups blame the primary only for a late request in `state.waiting`, so a faulty member cannot use its queue to get
+// the primary replaced. Queued requests are executed like any others, so safety does not depend on the queue.
 
 /** The limits of a member's own queue. */
 const queueMax = { requests: 16, bytes: 8 * 1024 * 1024 }

@@ -88,7 +88,12 @@ export function committedOf(state: PbftState): Sequence {
  * number or a higher one. Each replica that has not responded may be one of those, and the remaining number is `rank`.
  * With the responses sorted from the highest down, the one at that rank therefore still covers the request.
  *
- * With four replicas, for example, that is the second highest of four responses, or the highest of three.
+ * With four replicas, for example, a quorum is 3 and f is 1. So at least two honest replicas know of each decision:
+ *
+ *     responses        rank    result
+ *     900, 7, 7, 0     2       7. If 900 were decided, two responses would say so.
+ *     900, 7, 0        1       900. The missing response might confirm it.
+ *     7, 0             0       undefined. The two missing replicas might know of a later decision.
  */
 export function readIndexOf(group: Group, answers: readonly Sequence[]): Sequence | undefined {
   const unanswered = group.replicas.length - answers.length

@@ -9,9 +9,13 @@ import { decidedOf, initialState } from './state.ts'
 // When PBFT's voters change, the old and the new configuration never decide or serve reads at the same time.
 //
 // A "configuration" is a numbered period with one set of voters. A string such as 'abc' stands for the replicas a, b
-// and c. With `consent`, each publishes its consent to a change, which takes one sequence number. With five replicas,
-// the quorum is thus complete at 4. The voters change one window of 4 later, at 8. An idle primary gets there by
-// ordering null requests, which do nothing.
+// and c. With `consent`, each publishes its consent to a change. Every second sequence number is a checkpoint, and each
+// test removes e on this schedule:
+//
+//     1 to 4    A quorum of four consents, which schedules the change for 8.
+//     5 to 8    The idle primary orders null requests, which do nothing.
+//     8         A replica enters the new configuration once it has a quorum's votes for this checkpoint.
+//     9, 10     More null requests lead to the new configuration's first checkpoint.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. No time passes: `fire(id, 'status')` ends
@@ -89,6 +93,7 @@ test('replicas in the next configuration do not respond to a read from the old o
 })
 
 test('records that were still queued do not restore votes from an earlier configuration', () => {
+  // Two separate runs provide a record from before the change, and a's state after it.
   const earlier = pbftWorld('abcde', consentOptions)
   earlier.ask('a', (pbft) => pbft.resign())
   const oldViewChange = present(earlier.disk('a').at(-1), 'a has stored its view-change message')
@@ -105,6 +110,7 @@ test('records that were still queued do not restore votes from an earlier config
   fold(restored, headOf(state))
   fold(restored, oldViewChange)
 
+  // The old record has not put the replica back into its view change (`changing`).
   expect(restored.state).toMatchObject({ view: firstViewOf(1), changing: undefined })
   expect(durablePart(restored.state).replicas).toEqual(['a', 'b', 'c', 'd'])
 })

@@ -7,9 +7,12 @@ import { decidedOf, executedOf } from './state.ts'
 // What a replica accepts after it has missed a change of voters.
 //
 // A "configuration" is a numbered period with one set of voters. A string such as 'abc' stands for the replicas a, b
-// and c. With `consent`, each publishes its consent to a change, which takes one sequence number. With five replicas,
-// the quorum is thus complete at 4. The voters change one window of 4 later, at 8. An idle primary gets there by
-// ordering null requests, which do nothing.
+// and c. With `consent`, each publishes its consent to a change. Every second sequence number is a checkpoint, which is
+// "stable" once a quorum has voted for it. With five or six voters, a removal follows this schedule:
+//
+//     1 to 4    A quorum of four consents, which schedules the change for 8.
+//     5 to 8    The idle primary orders null requests, which do nothing.
+//     8         A replica enters the new configuration once it knows that this checkpoint is stable.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, ...messages)`
@@ -46,11 +49,15 @@ test('a member that missed two changes follows them in order, without help from 
 test('a replica ignores votes from a configuration that it has not reached', () => {
   const world = pbftWorld('abcdef', consentOptions)
   consent(world, 'abcd', 'remove f')
-  // e misses all messages about the change. It learns only that checkpoint 6, which precedes the change, is stable.
+
+  // The others get as far as the stable checkpoint 6. e misses all their messages, and then learns only of that
+  // checkpoint.
   world.deliverAll(({ to, message }) => to !== 'e' && (message.type !== 'checkpoint' || message.sequence < 8))
   for (const envelope of world.underWay.filter(({ to }) => to === 'e')) world.lose(envelope)
   const { state } = world.node('e')
   tell(world, 'a', 'e', { type: 'stabilized', stable: world.node('a').state.stable })
+
+  // The others complete the change without e.
   world.deliverAll(({ to }) => to !== 'e')
   expect(state.stable.sequence).toBe(6)
   expect(world.node('a').state.configuration).toBe(1)
@@ -75,6 +82,8 @@ test('a replica ignores votes from a configuration that it has not reached', () 
   expect(state.view).toBe(0)
 })
 
+// This shows a limit of the fault model. d still counts the removed e as a voter, so for d, the faulty b and e are two
+// faults, which is one more than it tolerates.
 test('a replica that missed a change is deceived by a removed and a current faulty replica, but not by one alone', () => {
   const world = pbftWorld('abcde', consentOptions)
   consent(world, 'abcd', 'remove e')

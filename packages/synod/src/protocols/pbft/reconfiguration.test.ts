@@ -7,9 +7,14 @@ import { decidedOf } from './state.ts'
 // PBFT's membership changes by the consent of a quorum, at the same sequence number on all replicas.
 //
 // A "configuration" is a numbered period with one set of voters. A string such as 'abc' stands for the replicas a, b
-// and c. With `consent`, each publishes its consent to a change, which takes one sequence number. With five replicas,
-// the quorum is thus complete at 4. The voters change one window of 4 later, at 8. An idle primary gets there by
-// ordering null requests, which do nothing.
+// and c. With `consent`, each publishes its consent to a change, which takes one sequence number.
+//
+// With `consentOptions`, every second sequence number is a checkpoint, and replicas vote only on a window of 4 numbers
+// after the last checkpoint that a quorum has signed (the "stable" one). Removing one of five voters goes like this:
+//
+//     1 to 4    A quorum of four consents, which schedules the change for one window later.
+//     5 to 8    The idle primary orders null requests, which do nothing.
+//     8         The voters change once this checkpoint is stable.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter.

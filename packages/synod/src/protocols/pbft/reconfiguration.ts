@@ -26,6 +26,14 @@ import { stateDigest } from './statements.ts'
 // 2. `enterNextConfiguration` completes it once a quorum has signed that checkpoint, which is then "stable". This
 //    begins a new "configuration", a numbered period with one set of voters.
 //
+// For example, this is how the voter e is removed, with a checkpoint every 32 sequence numbers and a window of 256:
+//
+//     100          The last consent is executed. The old voters may already have voted up to 100 + 256, so the change
+//                  is scheduled for the first checkpoint after that, 384.
+//     101 to 384   The old voters, including e, keep deciding. If clients are idle, the primary orders no-ops.
+//     384          Once this checkpoint is stable, the new configuration begins.
+//     385 onward   The new voters decide. They take a snapshot at their first checkpoint, 416.
+//
 // These functions run whenever a journal record is applied, also during a replay at startup. `Folding` is the part of
 // a replica that is needed for that: its state, its options and its hash function.
 

@@ -1,20 +1,29 @@
 import { expect, test } from 'vitest'
 import { loseRecords, shortWindow } from '../../../test/fixtures/pbft/lost-records.ts'
-import { pbftWorld, propose, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
-import type { Snapshot } from './messages.ts'
+import { pbftWorld, propose, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+import type { Durable, Snapshot } from './messages.ts'
 import { decidedOf, executedOf, initialState } from './state.ts'
 
 // A replica whose journal has a gap "repairs" itself: it executes the requests again, and does not vote meanwhile.
 // These tests check what it takes from the records after the gap.
 //
-// They replay a journal by hand: `restore` passes a record, `lost` reports the gap, and `start` ends the replay.
-// `checkpoint()` returns the first record of a new journal segment, its "head". `state.first` is the initial
-// membership.
+// A journal consists of segments. Each begins with a "head", a record that sums up the replica's state, and that
+// `checkpoint()` returns. `state.first` is the cluster's initial membership, which a replica needs in order to execute
+// the requests again from the first one.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter. `tell(world, from, to, ...messages)` hands messages straight to a
 // replica. No time passes: `fire(id, 'status')` ends one of a replica's status intervals, at which it reports its
 // progress and resends what may be lost.
+
+/** Restarts d as if its journal had a gap, followed by this one record. */
+function restartDWithRecordAfterGap(world: PbftWorld, record: Durable): void {
+  world.ask('d', (pbft) => {
+    pbft.lost()
+    pbft.restore(record)
+    pbft.start()
+  })
+}
 
 test('a repair trusts the newest voters on disk, even after the gap, and rejects snapshots from earlier ones', () => {
   const world = pbftWorld('abcde', shortWindow)
@@ -26,12 +35,7 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
   const beforeRemoval = snapshotOf('abcde', 0)
   const afterRemoval = snapshotOf('abcd', 1)
 
-  // After the gap, d's journal has a record of a snapshot without e.
-  world.ask('d', (pbft) => {
-    pbft.lost()
-    pbft.restore({ type: 'snapshot', snapshot: afterRemoval, through: 8 })
-    pbft.start()
-  })
+  restartDWithRecordAfterGap(world, { type: 'snapshot', snapshot: afterRemoval, through: 8 })
 
   // Each letter of `from` is a replica that offers the snapshot to d. It offers twice, because d first needs offers
   // from f + 1 = 2 voters to trust the snapshot, and installs it only at a further offer.
@@ -54,13 +58,9 @@ test('a repair takes the initial membership from a segment head after the gap, a
   world.deliverAll()
   const head = world.node('d').checkpoint()
 
-  // d loses everything, and then finds a segment head after the gap.
-  world.ask('d', (pbft) => {
-    pbft.state.first = undefined
-    pbft.lost()
-    pbft.restore(head)
-    pbft.start()
-  })
+  // d forgets even the initial membership, so only the head has it.
+  world.node('d').state.first = undefined
+  restartDWithRecordAfterGap(world, head)
 
   // The replicas exchange their status, from which d catches up.
   for (const id of world.ids) world.fire(id, 'status')
@@ -80,13 +80,9 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   world.deliverAll()
   const head = world.node('d').checkpoint()
 
-  // d starts over, and only the segment head after the gap has b's new address.
-  world.ask('d', (pbft) => {
-    pbft.state.membership = initialState(world.ids).membership
-    pbft.lost()
-    pbft.restore(head)
-    pbft.start()
-  })
+  // d forgets b's new address, so only the head has it.
+  state.membership = initialState(world.ids).membership
+  restartDWithRecordAfterGap(world, head)
 
   const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
   expect(decidedOf(state)).toBe(0)
@@ -94,6 +90,7 @@ test('a repair uses the newest peer addresses on disk until execution has caught
 
   // Once d has executed a later change of address, that one replaces the address from the head.
   world.ask('b', (pbft) => pbft.publishContact('moved again', 2))
+  // d knows that it has caught up once it executes a request that it has signed since the loss.
   propose(world, 'd', '')
   for (let round = 0; round < 3; round++) {
     for (const id of world.ids) world.fire(id, 'status')

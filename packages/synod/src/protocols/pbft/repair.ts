@@ -22,6 +22,10 @@ import { askForView } from './view-change.ts'
 // 2. Any quorum shares an honest replica with the quorum that has just committed in v. So before the loss, no quorum
 //    had asked for a view after v, and no such view had started.
 // 3. A replica may ask for at most one view beyond what a quorum has asked for. So this one may have asked for v + 1.
+//
+// For example, let the window be 256, with a checkpoint every 32 sequence numbers. If the new request is decided at
+// 1,000 in view 3, the lost votes reach at most 1,256. The repair ends when the checkpoint at 1,280 is stable, and the
+// replica votes again from view 4 on.
 
 /**
  * Returns the first record for a new journal segment. Normally that is a "head", a copy of the persistent state. During

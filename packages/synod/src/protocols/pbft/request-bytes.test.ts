@@ -16,13 +16,18 @@ import { decidedOf, executedOf } from './state.ts'
 import { digestOf, requestStatement, signedPhase } from './statements.ts'
 
 // Goal: large requests from a faulty replica neither overflow a frame nor exhaust memory.
-// Method: a is a faulty primary. To save time, digests cover only the first bytes. A backup that accepts a request
-// sends its prepare to all four replicas. It stores at most 64 MiB of undecided requests, or four of the maximum size.
+// Method: a is a faulty primary, and proposes requests of the maximum size, 15 MiB.
+//
+// A backup that accepts a request sends its prepare to all four replicas. It follows three rules:
+// - It accepts at most 64 MiB of undecided requests, which is four of the maximum size, and defers the rest.
+// - The next sequence number to be decided is exempt from that limit.
+// - Apart from those, it keeps each member's newest request. Any other deferred request must be sent to it again.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
+/** To save time, digests cover only the first bytes. */
 const digest = (bytes: Uint8Array): string => virtualDigests.digest(bytes.subarray(0, 256))
 const zeros = new Uint8Array(requestBytesMax + 1)
 
@@ -120,11 +125,11 @@ test('a request deferred by the size limit is prepared once a snapshot covers th
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
 
-  // A snapshot at 1 makes 2 the next number to be decided, which is exempt from the limit. b installs a snapshot only
-  // up to its stable checkpoint. Offers from c and d confirm the snapshot, and the third offer installs it.
+  // A snapshot at 1 makes 2 the next number to be decided. To install it, b needs a stable checkpoint at 1, offers from
+  // two replicas to confirm the snapshot, and then one more offer.
   state.stable = { ...state.stable, sequence: 1 }
   const id = { index: 1, term: 0, membership: state.membership }
-  for (const from of 'cdc')
+  for (const from of ['c', 'd', 'c'])
     tell(world, from, 'b', { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } })
 
   expect(inFlight(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)

@@ -28,11 +28,16 @@ const deferralsMax = 5
 /** How long pipelining pauses to make way for the member's metadata, in ticks of the status timer. */
 const contactPauseIntervals = 2
 
+// Sending this member's own requests
+
 /**
  * Decides whether to defer this command so that it can gather more operations, and remembers the decision.
  *
  * A request costs the same however many operations it has. Under load, clients that got their responses together send
  * their next operations soon after. So a command that is much smaller than the previous one is deferred while it grows.
+ *
+ * For example, after a command of 100 bytes, the next is deferred at 10 bytes and again at 40. It is sent when it
+ * reaches 75 bytes, or when it is offered with 40 bytes a second time.
  */
 export function isGathering({ state }: PbftContext, command: Command): boolean {
   const size = command.bytes.length
@@ -101,10 +106,13 @@ function mayFollow(pbft: PbftContext, command: Command, content: Content, after:
   return after < command.sequence
 }
 
+// Receiving requests
+
 /**
  * Handles a request, sent by its member or forwarded. It is kept for either of two reasons:
- * - It is new, and must wait to be ordered.
- * - It is already ordered, and `state.missing` lists a sequence number that cannot proceed without it.
+ * - It is new, and must wait to be ordered (`isNew`). It goes to `state.waiting`, or to its member's queue.
+ * - Its pre-prepare or its commits have arrived first, so that a sequence number in `state.missing` cannot proceed
+ *   without it (`blockedSequences`). It goes to that sequence number's slot.
  *
  * Returns the sequence numbers that were waiting for it.
  */
@@ -176,6 +184,8 @@ function keepUntilExecuted(pbft: PbftContext, message: Request, digest: Digest, 
   const ageOfOrigin = options.blamesUnforwarded === true ? (state.waiting[origin]?.ageOfOrigin ?? 0) : 0
   state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
 }
+
+// Forgetting and looking up requests
 
 /** Drops the requests that were executed or whose member was removed, and stops any timer that was waiting for them. */
 export function forgetExecuted(pbft: PbftContext): void {

@@ -33,6 +33,9 @@ import { repeatVouchers } from './vouchers.ts'
 // - `state.claimed` sums up the previous interval. It is the highest number that could be believed then, or infinity if
 //   fewer than f + 1 peers reported.
 //
+// For example, with f = 1 and claims of 900, 42 and 40, `claimed` becomes 42. The 900 may be invented, but two peers
+// claim at least 42, and one of them is honest.
+//
 // A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
@@ -84,8 +87,8 @@ export function onStatusTimer(pbft: PbftContext): void {
   watchSilence(pbft)
   updateCaughtUp(pbft)
 
-  // Begin the next interval. Each peer may have its status `answered` again, and gets a new budget of bytes
-  // (`handedOn`).
+  // Begin the next interval. In each one, we respond to one status message per peer (`answered`), and send each peer a
+  // limited number of bytes (`handedOn`).
   state.decidedBefore = decided
   state.claims = {}
   state.answered = []
@@ -94,6 +97,8 @@ export function onStatusTimer(pbft: PbftContext): void {
   agePipeline(pbft)
   env.setTimer('status', options.statusInterval, options.statusInterval)
 }
+
+// Fetching what this replica is missing
 
 /**
  * Picks one of these replicas, in round-robin order. Every replica is eventually asked, so faulty replicas can only
@@ -158,6 +163,8 @@ function isBehindLastInterval(state: PbftState): boolean {
   return Number.isFinite(state.claimed) && decidedOf(state) < state.claimed
 }
 
+// Checking on the primary, and on this replica's own progress
+
 /**
  * On a backup, starts the view-change timer if the primary owes something (§4.5.2). The timer covers one duty at a
  * time, which is kept in `state.awaited`.
@@ -220,6 +227,8 @@ function updateCaughtUp({ state }: PbftContext): void {
   const claims = Object.values(state.claims).toSorted((a, b) => b - a)
   state.claimed = claims[weakQuorumOf(state) - 1] ?? Infinity
 }
+
+// Handling messages from peers
 
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {

@@ -10,6 +10,14 @@ import { smallResponseBytes } from './request-bytes.ts'
 //
 // A delay has two causes: the distance between the replicas, and the time to transfer many bytes over a narrow link.
 // `env.roundTrip` reports the distance in milliseconds, and reports 0 for a nearby replica.
+//
+// For example, these are the estimates with the default status interval of 100 ms:
+//
+//     request    round trip    distanceIntervals    transferIntervals    graceIntervals
+//     small      0             0                    0                    0
+//     125 kB     0             0                    2                    2
+//     small      100 ms        2                    0                    4
+//     125 kB     100 ms        3                    2                    6
 
 /** The narrowest supported link, 10 Mbit/s. */
 const bytesPerMillisecond = 1250

@@ -90,6 +90,11 @@ export type Phase = 'prePrepare' | 'prepare' | 'commit'
 // 3. Its commit carries the same signature, and the key in place of the lock. Nobody can compute the key from the lock,
 //    so whoever holds the key can prove that this replica has sent its commit.
 //
+// So the field `signature` of a vote has two parts, and the second is the same in both votes:
+//
+//     pre-prepare or prepare:   hash(key)   sign(proposal, hash(key))
+//     commit:                   key         sign(proposal, hash(key))
+//
 // A receiver that has verified the first vote therefore needs only one hash to verify the commit.
 //
 // A pre-prepare and a prepare have the same statement. They differ only in whether the signer is the view's primary.

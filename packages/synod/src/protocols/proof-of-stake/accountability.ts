@@ -10,6 +10,10 @@
 //
 //     3 × (guilty stake) + 2 × (innocent stake that leaked on one branch + that leaked on the other) ≥ T.
 //
+// For example, four validators have 30 each, so T is 120. Suppose that a partition separates two of them from the other
+// two, and that nobody is guilty. Each side has 60, which is two thirds once the absent validators have leaked 30. So
+// both sides can finalize, and the promise holds: 3 × 0 + 2 × (30 + 30) ≥ 120.
+//
 // A producer that was slashed for signing two blocks counts as guilty too, as it may be slashed on one branch only.
 
 import type { BlockId, TreeEntry, WatchedChain } from '../../chain/index.ts'
@@ -110,16 +114,24 @@ function finalizingBranch(
     const finalizedHeight = entryIn(state, finalized.root).height
     if (finalizedHeight < finalEntry.height) continue
 
-    // This branch finalizes the block. Collect the blocks between the two, in no particular order.
-    const blocks = [finalEntry.block]
-    let current = entry
-    while (current.height > finalEntry.height) {
-      blocks.push(current.block)
-      current = entryIn(state, current.block.parent)
-    }
-    return { blocks, stakes }
+    return { blocks: blocksBetween(state, finalEntry, entry), stakes }
   }
   return { blocks: [finalEntry.block], stakes: finalEntry.stakes }
+}
+
+/** The blocks from `ancestor` to `descendant`, including both, in no particular order. */
+function blocksBetween(
+  state: ProofOfStakeState,
+  ancestor: TreeEntry<Block, Branch>,
+  descendant: TreeEntry<Block, Branch>,
+): Block[] {
+  const blocks = [ancestor.block]
+  let current = descendant
+  while (current.height > ancestor.height) {
+    blocks.push(current.block)
+    current = entryIn(state, current.block.parent)
+  }
+  return blocks
 }
 
 /** Adds up the stake that is slashable, and the innocent stake that has leaked, on two conflicting branches. */

@@ -8,7 +8,11 @@ import { genesisOf } from './state.ts'
 import type { Vote } from './vote.ts'
 
 // Goal: a branch's blocks determine its votes, stakes and checkpoints. Method: a short chain of unsigned blocks, with
-// two slots per epoch. A block's ID is its slot number, so '2' is the checkpoint of epoch 1.
+// two slots per epoch. A block's ID is its slot number:
+//
+//     epoch          0              1           2          ...    6
+//     block ID       genesis  '1'   '2'  '3'    '4'  '5'   ...    '12'  '13'
+//     checkpoint     genesis        '2'         '4'        ...    '12'
 //
 // A checkpoint is the block at which an epoch begins, and its `root` is that block's ID. A vote links a justified
 // checkpoint (its source) to a later one (its target). `branchIn(epoch, branch, lastBlockId, options)` advances a
@@ -19,7 +23,7 @@ const stakes = { a: 3000, b: 3000, c: 3000 }
 const genesis = { time: 0, balances: {}, stakes }
 const options = { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch: 2, leakQuotient: 10 }
 const genesisBlock = genesisOf(options)
-const root: TreeEntry<Block, Branch> = {
+const atGenesis: TreeEntry<Block, Branch> = {
   ...firstBranch(genesisBlock.id, options),
   block: genesisBlock,
   height: 0,
@@ -33,13 +37,17 @@ function vote(validator: string, target: string, { epoch = 1, source = genesisCh
 }
 
 /** Appends a block in this slot. Returns undefined if the block is invalid. */
-function extend(parent: TreeEntry<Block, Branch>, slot: number, content: Partial<Block> = {}): typeof root | undefined {
+function extend(
+  parent: TreeEntry<Block, Branch>,
+  slot: number,
+  content: Partial<Block> = {},
+): TreeEntry<Block, Branch> | undefined {
   const block = { ...genesisBlock, parent: parent.block.id, id: `${slot}`, producer: 'a', slot, ...content }
   const branch = branchAfter(parent, block, options)
   return branch && { ...branch, block, height: parent.height + 1, arrival: parent.arrival + 1 }
 }
 
-const atSlot2 = present(extend(root, 2), 'the first block of epoch 1')
+const atSlot2 = present(extend(atGenesis, 2), 'the first block of epoch 1')
 
 test('a block may contain one vote per validator, for the checkpoints of its own branch', () => {
   const a = vote('a', '2')
@@ -99,10 +107,11 @@ test('rounding does not increase the leak for small stakes', () => {
 })
 
 test('a branch that justifies without finalizing keeps a short list, and still accepts its oldest source', () => {
-  // Every third epoch has a block, whose votes link the genesis block to that epoch's checkpoint. Such long links
-  // justify their targets, and finalize nothing. Here a block's ID is its epoch.
+  // Every third epoch has one block, in its second slot, so the epoch's checkpoint is the block before it. The block's
+  // votes link the genesis block to that checkpoint. Such long links justify their targets, but only a link to one of
+  // the next two epochs finalizes its source. Here a block's ID is its epoch.
   const slow = { ...options, leakQuotient: 2 ** 24 }
-  let tip = root
+  let tip = atGenesis
   for (let epoch = 3; epoch <= 30; epoch += 3) {
     const votes = ['a', 'b', 'c'].map((id) => vote(id, tip.block.id, { epoch }))
     const block = { ...genesisBlock, id: `${epoch}`, producer: 'a', slot: 2 * epoch + 1, votes }

@@ -23,6 +23,14 @@ import { isOffence, type Vote } from './vote.ts'
  * voted for that link, the target becomes _justified_. The source then becomes _finalized_ if the target is in the next
  * epoch, or two epochs later with a justified checkpoint in between (Casper §2, Gasper §4.5). The genesis block is both
  * from the start.
+ *
+ * For example, with C1 as the checkpoint of epoch 1, and so on:
+ *
+ *     during epoch    two thirds vote for    justified at its end    finalized at its end
+ *     1               genesis → C1           C1
+ *     2               C1 → C2                C2                      C1
+ *     3               (too few votes)
+ *     4               C2 → C4                C4                      none, because C3 is not justified
  */
 export interface Branch {
   /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
@@ -96,21 +104,12 @@ export function branchAfter(
   block: Block,
   options: ProofOfStakeOptions,
 ): Branch | undefined {
-  const { id, slot, producer, votes, proofs, equivocations } = block
+  const { id, slot, producer, votes } = block
   const before = branchAtSlot({ id, slot }, parent, options)
   if (slot <= parent.block.slot || !hasStake(before, producer)) return undefined
-  // Each of the block's `proofs` must be a pair of conflicting votes by one validator.
-  if (!proofs.every(isOffence)) return undefined
 
-  // Slash the validators against which the block has evidence: they lose their whole stake. Evidence against a
-  // validator that has no stake left makes the block invalid, so none is slashed twice.
-  const stakes = { ...before.stakes }
-  const conflictingVoters = proofs.map(([vote]) => vote.validator)
-  const equivocators = equivocations.map((equivocation) => equivocation.producer)
-  for (const guilty of [...conflictingVoters, ...equivocators]) {
-    if (!hasStake({ stakes }, guilty)) return undefined
-    stakes[guilty] = 0
-  }
+  const stakes = stakesAfterSlashing(before, block)
+  if (stakes === undefined) return undefined
 
   const branch = { ...before, stakes, votes: [...before.votes] }
   for (const vote of votes) {
@@ -118,6 +117,24 @@ export function branchAfter(
     branch.votes.push(vote)
   }
   return branch
+}
+
+/**
+ * Takes the whole stake of each validator against which the block has evidence. Returns undefined if the evidence is
+ * invalid. That includes evidence against a validator that has no stake left, so none is slashed twice.
+ */
+function stakesAfterSlashing(before: Branch, { proofs, equivocations }: Block): Branch['stakes'] | undefined {
+  // A proof must be a pair of conflicting votes by one validator. An equivocation is a pair of blocks for one slot.
+  if (!proofs.every(isOffence)) return undefined
+  const conflictingVoters = proofs.map(([vote]) => vote.validator)
+  const equivocators = equivocations.map((equivocation) => equivocation.producer)
+
+  const stakes = { ...before.stakes }
+  for (const guilty of [...conflictingVoters, ...equivocators]) {
+    if (!hasStake({ stakes }, guilty)) return undefined
+    stakes[guilty] = 0
+  }
+  return stakes
 }
 
 export function hasStake({ stakes }: Pick<Branch, 'stakes'>, validator: NodeId): boolean {
@@ -190,6 +207,16 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
 
 /** The justified and finalized checkpoints after the branch's votes are counted. */
 function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlier' | 'finalized'> {
+  const { justified, finalized } = applyFinalityRules(branch)
+
+  // Checkpoints that no longer fit in `justified` move to the linked list, which is emptied when finality advances.
+  let justifiedEarlier = isSame(finalized, branch.finalized) ? branch.justifiedEarlier : undefined
+  for (const checkpoint of justified.slice(0, -justifiedMax)) justifiedEarlier = { checkpoint, rest: justifiedEarlier }
+  return { justified: justified.slice(-justifiedMax), justifiedEarlier, finalized }
+}
+
+/** Counts the branch's votes. The returned `justified` list may be longer than `justifiedMax`. */
+function applyFinalityRules(branch: Branch): Pick<Branch, 'justified' | 'finalized'> {
   const links = linksOf(branch)
 
   // `finalityAfter` applies Casper's rules. It takes the lists of justified and finalized checkpoints, and returns them
@@ -202,16 +229,12 @@ function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlie
 
   // The total is at least 1, so that nothing is finalized when no stake is left.
   const totalStake = Math.max(1, totalOf(branch.stakes))
-  // The last argument checks that a link's target descends from its source. That always holds here, because a branch
-  // has votes only for its own checkpoints.
-  const counted = finalityAfter(before, links, totalStake, () => true)
+  // A link's target always descends from its source here, because a branch has votes only for its own checkpoints.
+  const isDescendant = (): boolean => true
+  const counted = finalityAfter(before, links, totalStake, isDescendant)
   const finalized = counted.finalized.at(-1) ?? branch.finalized
   const justified = counted.justified.slice(sources.length).filter(({ epoch }) => epoch >= finalized.epoch)
-
-  // Checkpoints that no longer fit in `justified` move to the linked list, which is emptied when finality advances.
-  let justifiedEarlier = isSame(finalized, branch.finalized) ? branch.justifiedEarlier : undefined
-  for (const checkpoint of justified.slice(0, -justifiedMax)) justifiedEarlier = { checkpoint, rest: justifiedEarlier }
-  return { justified: justified.slice(-justifiedMax), justifiedEarlier, finalized }
+  return { justified, finalized }
 }
 
 /** The links for which the branch has votes, with the stake behind each. */

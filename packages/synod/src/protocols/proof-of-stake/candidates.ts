@@ -5,7 +5,12 @@
 // Only the descendants of the finalized block can win. While nothing is finalized, they grow without bound, and so
 // would the cost of each choice. This file therefore limits the search to the "candidates": one block, the "base", and
 // its descendants. The base starts as the finalized block, and moves up to a recent block for as long as the head is
-// certain to descend from that one.
+// certain to descend from that one:
+//
+//     finalized ─ a ─ b ─ base ─ c ─ d        The candidates are base, c, d and e.
+//                 └── r          └── e        r is a "rival": a branch that the search leaves out.
+//
+// If a rival gains enough votes or a new block, the search starts again from the finalized block.
 //
 // In the data below, the `root` of a checkpoint or vote is the ID of the block that it names. `state.open` lists the
 // blocks that are not final yet in their order of arrival, and `state.latest` has each validator's latest vote.
@@ -95,17 +100,21 @@ function addNewBlocks(node: Validator, candidates: Candidates): boolean {
  * Whether a search of all blocks would pass through the base. Two conditions ensure that: no branch that was left out
  * has justified a later checkpoint than the candidates have, and the candidates outweigh all those branches together.
  */
-function containsHead(node: Validator, candidates: Candidates, { justified, stakes, boost }: Tally): boolean {
-  const { state, chain } = node
-  if (candidates.base === state.finalized.root) return true
+function containsHead(node: Validator, candidates: Candidates, tally: Tally): boolean {
+  if (candidates.base === node.state.finalized.root) return true
 
-  const mayRivalHaveLaterCheckpoint = justified.epoch < candidates.justifiedEpoch
+  const mayRivalHaveLaterCheckpoint = tally.justified.epoch < candidates.justifiedEpoch
   if (mayRivalHaveLaterCheckpoint) return false
 
+  const lead = leadOverRivals(node, candidates, tally)
+  return lead > 0
+}
+
+/** The weight of the votes for the candidates, minus that of the votes for rival branches. */
+function leadOverRivals({ state, chain }: Validator, candidates: Candidates, { stakes, boost }: Tally): number {
   const weights = Object.entries(state.latest).map(([id, { root }]) => ({ root, weight: stakes[id] ?? 0 }))
   if (boost !== undefined) weights.push(boost)
 
-  // The weight of the votes for the candidates, minus that of the votes for rival branches.
   let lead = 0
   for (const { root, weight } of weights) {
     const entry = chain.tree.get(root)
@@ -113,7 +122,7 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
     if (isCandidate(candidates, root)) lead += weight
     else if (entry !== undefined && chain.at(entry.height) !== root) lead -= weight
   }
-  return lead > 0
+  return lead
 }
 
 /**

@@ -1,4 +1,4 @@
-import { above, finalize, followBest, type BlockId } from '../../chain/index.ts'
+import { above, finalize, followBest, reportAdopted, type BlockId } from '../../chain/index.ts'
 import { bestHead } from './candidates.ts'
 import { withVotesCounted } from './tally.ts'
 import { forgetFutureTimes, isInFuture } from './clock.ts'
@@ -18,26 +18,21 @@ export function updateHead(node: Validator): void {
   if (hasFinalizedBlock(node)) advanceFinality(node)
 }
 
-/**
- * Moving the head can fail, because a block's payments are checked only when the ledger applies them. An invalid block
- * is then removed, and another head must be chosen. So `followBest` runs a loop: it calls our function for a block,
- * and tries to move the head there. The loop ends when the function returns the current head.
- */
 function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
-  let lastChoice: BlockId | undefined
-
-  followBest(node, () => {
-    const hasMoveSucceeded = lastChoice === chain.head
-    if (hasMoveSucceeded) return lastChoice
-
-    // If this is not the first call, the move has failed and a block was removed.
-    if (lastChoice !== undefined) state.candidates = undefined
-
+  for (;;) {
     // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, no branch can win.
-    lastChoice = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
-    return lastChoice
-  })
+    const best = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
+    if (best === chain.head) return
+
+    const change = chain.moveTo(best)
+    if (change !== undefined) reportAdopted(node, change.kept)
+    if (best === chain.head) return
+
+    // A block's payments are checked only when the head moves onto it. The move has found an invalid block and removed
+    // it, so choose again.
+    state.candidates = undefined
+  }
 }
 
 /** Takes the finalized checkpoint from the head's branch if it is later, and decides the blocks up to it. */

@@ -1,8 +1,5 @@
 import {
   Chain,
-  isEquivocation,
-  isMadeByProducer,
-  isSound,
   onExchange,
   onPayment,
   placeBlock,
@@ -14,24 +11,31 @@ import {
   type Payment,
   type TreeEntry,
 } from '../../chain/index.ts'
-import { present, type NodeId, type Protocol, type TimerName } from '../../core/index.ts'
+import type { NodeId, Protocol, TimerName } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchAfter, type Branch } from './branch.ts'
 import { narrowCandidates } from './candidates.ts'
 import { confirmBySignatures, confirmByTimer, noteBlockTime } from './clock.ts'
-import { beginningOf, epochOf, leaderAt, slotAt } from './duties.ts'
+import { beginningOf, epochOf, slotAt } from './duties.ts'
 import { dropDeadBranches, dropFutureBlocks, updateHead } from './head.ts'
 import type { Durable, Message } from './messages.ts'
 import { checkProofOfStakeOptions, type ProofOfStakeOptions } from './options.ts'
-import { produce, recordProduced } from './producing.ts'
+import { produce } from './producing.ts'
+import { acceptVote, forgetOldVotes, onVote } from './received-votes.ts'
+import { restoreRecord } from './restore.ts'
 import { initialState, type ProofOfStakeState } from './state.ts'
 import { isTrustworthy, resumeFromCheckpoint, wasAwayTooLong } from './trust.ts'
+import { isFromSlotLeader, isValidBlock } from './validation.ts'
 import { hasFinalizedBlock, type ProofOfStakeEnvironment, type Validator } from './validator.ts'
-import { isSigned } from './vote.ts'
-import { acceptVote, forgetOldVotes, isKnown, onVote, recordVote } from './received-votes.ts'
-import { restoreSigned, vote } from './voting.ts'
+import { vote } from './voting.ts'
 
-/** A slot has three parts: the leader's block, the votes, and time for both to arrive. */
+/**
+ * A slot is divided into thirds. With slots of 12 seconds:
+ *
+ *     0 s    The timer `slot` fires, and the slot's leader produces a block.
+ *     4 s    The timer `vote` fires, and the validators whose turn it is vote. A block that came earlier is "timely".
+ *     8 s    From now on, the next slot's block is accepted, in case its producer's clock is ahead of ours.
+ */
 const partsPerSlot = 3
 
 /**
@@ -69,65 +73,12 @@ export class ProofOfStake
 
     // The tree calls this for each new block, to compute the state of its branch. Undefined marks it as invalid.
     const derive = (block: Block, parent: TreeEntry<Block, Branch>): Branch | undefined =>
-      this.isValid(block, parent) ? branchAfter(parent, block, options) : undefined
+      isValidBlock(this, block, parent) ? branchAfter(parent, block, options) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
   }
 
-  /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
-  private isValid({ payments, votes, proofs, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
-    const { state, options, env } = this
-    // Signatures cover the chain's ID, so that they are valid on no other chain.
-    const { chain: chainId } = state.ledger
-    return (
-      // A block that forks off below the last decided one can never be part of the chain.
-      parent.height >= state.decided.length &&
-      payments.length <= options.paymentsMax &&
-      payments.every((payment) => isSound(payment, env)) &&
-      // A proof is a pair of conflicting votes, which gets their validator slashed. All votes need a valid signature,
-      // but one that the node already knows has been verified before.
-      [...votes, ...proofs.flat()].every((cast) => isKnown(this, cast) || isSigned(chainId, cast, env)) &&
-      // An equivocation is evidence that a producer has signed two blocks for one slot.
-      equivocations.every((equivocation) => isEquivocation(chainId, equivocation, env))
-    )
-  }
-
   restore(record: Durable): void {
-    const { state } = this
-    switch (record.type) {
-      case 'block':
-        this.restoreBlock(record.block)
-        return
-      case 'decided':
-        state.decided.push(record.id)
-        return
-      // This node has cast a vote.
-      case 'signed':
-        restoreSigned(this, record.vote)
-        return
-      case 'produced':
-        recordProduced(this, record.slot)
-        return
-      case 'trusted':
-        state.finalized = record.checkpoint
-        return
-      // This node has found evidence that a producer signed two blocks for one slot.
-      case 'caught':
-        state.equivocations[record.equivocation.producer] = record.equivocation
-    }
-  }
-
-  private restoreBlock(block: Block): void {
-    const { state, chain, options } = this
-    // The journal can have a block twice: if the ledger rejects its payments, the node may forget the block, and store
-    // it again when it arrives a second time.
-    if (chain.tree.has(block.id)) return
-
-    // The signatures were verified before the block was stored, so only the state of its branch is computed.
-    chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
-    // `open` lists the blocks that are not final yet. If this one turns out to be final, `start` takes it out again.
-    state.open.push(block.id)
-    noteBlockTime(this, block)
-    for (const included of block.votes) recordVote(this, included)
+    restoreRecord(this, record)
   }
 
   start(): void {
@@ -278,15 +229,11 @@ export class ProofOfStake
 
   /** Called for each block that arrives. Returns true if the block was added to the tree. */
   take(block: Block): boolean {
-    const { state, env, options, chain } = this
+    const { env, options, chain } = this
     // Clocks differ, so accept a block up to a third of a slot early. An even earlier block is dropped without being
     // marked invalid, because it may become valid later.
     const isDue = slotAt(env.date() + options.blockInterval / partsPerSlot, options) >= block.slot
-    if (!isDue || chain.tree.has(block.id)) return false
-
-    const { chain: chainId } = state.ledger
-    if (leaderAt(block.slot, chainId, options) !== block.producer || !isMadeByProducer(chainId, block, env))
-      return false
+    if (!isDue || chain.tree.has(block.id) || !isFromSlotLeader(this, block)) return false
 
     // The block is authentic, so its slot is evidence of the current time. Its votes count too, even if `placeBlock`
     // then cannot add it to the tree.

@@ -23,19 +23,25 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
       world.ask(id, (acceptor) => acceptor.receive({ type: 'accept', ...proposal }, id))
     world.underWay.length = 0 // Loses the acceptances, so that no node learns a value.
 
+    /** e's prepares reach only those three acceptors. The others are lost. */
+    const deliverPrepares = (): void => {
+      for (const packet of world.underWay.slice()) {
+        if (acceptors.includes(packet.to)) world.deliver(packet)
+        else world.lose(packet)
+      }
+    }
+
     // e's first ballot is below y's, so it is refused.
     world.ask('e', (proposer) => proposer.propose(value('z')))
-    for (const packet of world.underWay.slice()) {
-      if (acceptors.includes(packet.to)) world.deliver(packet)
-      else world.lose(packet)
-    }
+    deliverPrepares()
     world.deliverAll(({ message }) => message.type === 'refused')
 
     // Its second ballot gets the promises of all three.
     world.fire('e', 'retry')
-    for (const packet of world.underWay.slice()) if (acceptors.includes(packet.to)) world.deliver(packet)
+    deliverPrepares()
     world.deliverAll(({ message }) => message.type === 'promise')
 
+    // e asks all five nodes to accept y, although it wanted z, and although two acceptors have reported x.
     const proposed = world.underWay.filter(({ message }) => message.type === 'accept')
     expect(proposed).toHaveLength(5)
     for (const { message } of proposed) expect(message).toMatchObject({ value: value('y') })
