@@ -30,14 +30,15 @@ test('trickling bytes does not extend the handshake timeout', () =>
     const { server, port } = await start({ handshakeTimeoutMs: 200, headerTimeoutMs: 1000 })
     const wire = dial(port)
 
+    // The client is never silent for 200 ms, but takes twice that time in all.
     wire.socket.write(Buffer.concat([preface, settings.subarray(0, 4)]))
     for (const byte of settings.subarray(4, 8)) {
-      await pause(40)
+      await pause(100)
       wire.socket.write(Uint8Array.of(byte))
     }
 
-    await wire.untilClosed()
     expect(server.counters.limitHits.handshake_timeout).toBe(1)
+    await wire.untilClosed()
   }))
 
 test('a client that sends no preface, half of one, or nothing after it is disconnected', () =>

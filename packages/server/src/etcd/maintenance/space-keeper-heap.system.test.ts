@@ -67,13 +67,14 @@ test.each([
 })
 
 test('index bounds count toward the heap, since they are keys', async () => {
-  const { node, store, keeper, tickKeeper } = await startSmallQuotaNode()
+  const { node, store, keeper } = await startSmallQuotaNode()
   Object.assign(node.config, { storeHeapBytes: 2000 })
+
   // The index keeps some keys on the heap, as the bounds of its leaves. They are estimated at 1/32 of the store's size,
   // which for these 64 KiB is more than the limit.
   for (let i = 1; i <= 64; i++) store.apply(putOf(new Uint8Array(1024).fill(i), new Uint8Array(0)))
+
   expect(keeper.memoryShortage()).toMatch(/of the Node\.js heap/)
-  await tickKeeper()
 })
 
 test('writes are rejected before a lease has more keys than a V8 set can hold', async () => {
