@@ -66,6 +66,7 @@ test('a view change continues after a restart, with the same message', () => {
   const world = pbftWorld('abcd')
   requestNextView(world, 'c')
   const [before] = inFlight(world, 'viewChange')
+  expect(before).toBeDefined()
   loseAll(world)
 
   world.crash('c')
