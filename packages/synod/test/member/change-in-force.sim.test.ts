@@ -42,6 +42,9 @@ function startCluster(cluster: TallyCluster): TallyCluster {
   return cluster
 }
 
+// Suppose that b is removed from the voters a and b. While a still counts b as a voter, a cannot commit alone. If the
+// change were acknowledged by then, an operator who switched b off would leave the cluster without a quorum.
+
 const roles = ['leader', 'follower'] as const
 /** Each combination of the role of the member that leaves and the role of the one that is asked for the change. */
 const situations = roles.flatMap((leaving) => roles.map((asked) => ({ leaving, asked })))
@@ -65,7 +68,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
   })
 
   test.each(situations)(
-    'a $leaving and another of three can be replaced, and switched off when the $asked responds',
+    'two of three voters, including a $leaving, can be replaced and switched off when the $asked responds',
     ({ leaving, asked }) => {
       const cluster = startCluster(new TallyCluster({ engine, nodes: ['a', 'b', 'c', 'd'] }))
       const leader = cluster.leader() ?? ''

@@ -7,9 +7,11 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a response to an earlier run of a member completes no request of a later run. Method: record everything that a
 // follower receives. After its restart, it makes the same requests, which are lost, and receives it all again.
 //
-// Each run takes its request IDs from a new _epoch_, a block of 2^32 numbers that it first records on disk. A _revert_
-// replaces the disk with an older copy, which forgets that record. Peers normally reveal a revert, because they
-// remember how far each member's disk had got (its _watermarks_).
+// A _run_ is the life of one process. Two things keep the request IDs of two runs apart, and each has a case here:
+//
+// - After a restart, the run takes its IDs from a new _epoch_, a block of 2^32 numbers that it first records on disk.
+// - After a _revert_, which replaces the disk with an older copy, that record is lost and the epoch is used again. But
+//   each run begins at a random point in its epoch.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
 // the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
@@ -67,7 +69,10 @@ function restart(cluster: TallyCluster, id: NodeId, meanwhile: () => void = noth
   cluster.start(id)
 }
 
-/** Like `restart`, but the peers behave like an earlier release, which keeps no watermarks. */
+/**
+ * Restarts a member on an older disk. Its peers would normally reveal that, by telling it how far its disk had got when
+ * they last saw it (its _watermark_). Here they tell it nothing, like an earlier release.
+ */
 function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
   for (const peer of cluster.members) vi.spyOn(cluster.present(peer), 'lastSeen').mockReturnValue(undefined)
   restart(cluster, id, revert)

@@ -34,6 +34,7 @@ describe('after a restart', () => {
     const client = new BackgroundClient(cluster)
     const [slow = 'b'] = cluster.followers()
 
+    // Each round queues records in one term, begins the next term before they are written, and restarts the member.
     for (let round = 0; round < 6; round++) {
       // More than half a segment's worth waits behind one sync, so every second round or so the next segment begins.
       setSyncTime(slow, 200)
@@ -69,7 +70,8 @@ describe('after a restart', () => {
     cluster.run(700, () => cluster.members.some((id) => id !== old && cluster.present(id).status.leading))
     cluster.run(60)
 
-    // The new leader's entry shows that both are lost. They are requeued, and later operations join their batch.
+    // The new leader's entry shows that both are lost. They are requeued, and later operations join their batch. The
+    // journal has yet to write the second command, whose bytes must not change when that batch grows.
     cluster.heal()
     cluster.run(100)
     for (let value = 200; value < 206; value++) {

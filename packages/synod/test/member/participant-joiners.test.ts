@@ -11,6 +11,8 @@ import { World } from '../../src/simulator/index.ts'
 
 const contacts = { a: '', b: '' }
 
+type GreetingResponse = 'accepted' | Refusal | 'no response'
+
 /** The members a and b, each of which admits at most one joiner. */
 class Members {
   readonly world: World<Participant<Paxos, Message, Durable>>
@@ -57,14 +59,14 @@ class Members {
   }
 
   /**
-   * Returns a's response to a handshake from the ID `from`. Undefined means that it is accepted. `name` is the name in
-   * the joiner's contact details, which a real transport checks against the joiner's certificate.
+   * Returns a's response to a handshake from the ID `from`. `name` is the name in the joiner's contact details, which a
+   * real transport checks against the joiner's certificate.
    */
-  greet(from: NodeId, { name = from, features = [] as string[] } = {}): Refusal | undefined | 'no response' {
+  greet(from: NodeId, { name = from, features = [] as string[] } = {}): GreetingResponse {
     const contact = writeContact({ name, peerUrls: ['http://127.0.0.1:7005'], features })
     const hello = { cluster: 'participants', from, to: 'a', diskId: 'disk', protocol: paxosCodec.protocol, contact }
-    let response: Refusal | undefined | 'no response' = 'no response'
-    this.a.greeted(hello, (refusal) => (response = refusal))
+    let response: GreetingResponse = 'no response'
+    this.a.greeted(hello, (refusal) => (response = refusal === undefined ? 'accepted' : refusal))
     this.world.run(100)
     return response
   }
@@ -96,7 +98,9 @@ test('a joiner cannot stop a member by refusing it', () => {
 test('the number of registered signers is limited, also after they have left', () => {
   const members = new Members()
   const signer = { features: [signerFeature] }
-  expect(members.greet('e', signer)).toBe(undefined)
+
+  // The signer e takes the only place. It stays registered although it leaves, and although a restarts.
+  expect(members.greet('e', signer)).toBe('accepted')
   members.a.disconnected('e')
 
   members.world.kill('a')
@@ -104,7 +108,7 @@ test('the number of registered signers is limited, also after they have left', (
   members.world.run(1000)
 
   expect(members.greet('f', signer)).toMatchObject({ message: expect.stringContaining('limit of 1 signers') })
-  expect(members.greet('e', signer)).toBe(undefined)
+  expect(members.greet('e', signer)).toBe('accepted')
 })
 
 test('a joiner stays while bytes arrive from it, and loses its place once it is silent', () => {

@@ -59,7 +59,9 @@ describe.each([
 
   // When only the process crashes, its unsynced writes stay in the page cache, and the next start reads them like any
   // others. Suppose that this start deleted older files because of those writes. A power cut would then lose both.
-  // `kill` is the number of the disk operation after which the process crashes.
+  // So each run has two faults, both placed by counting the disk operations since the script began:
+  //
+  //     1 ... kill | the process crashes and restarts | kill + 1 ... after | the power fails
   for (let kill = operations - busyStretch.beginsBeforeEnd; kill < operations - busyStretch.endsBeforeEnd; kill++)
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {

@@ -4,9 +4,9 @@ import { messageIn } from '../fixtures/member/frames.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a follower keeps serving writes after the link has dropped refusals. Until its refusal arrives or the term
-// ends, a forwarded command counts against the follower's limit of undecided commands. Method: a leader with a full
-// disk refuses forwarded commands, and the first refusal of each is dropped. There are only two members, so the leader
-// cannot hand over.
+// ends, a forwarded command counts against the follower's limit of two undecided commands. So two lost refusals could
+// block all its later writes. Method: a leader with a full disk refuses forwarded commands, and the first refusal of
+// each is dropped. There are only two members, so the leader cannot hand over.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `puts(from, to)` appends a range of them at the leader. `onFrame` sees each message between
@@ -36,7 +36,8 @@ test('a leader refuses a resent command again', () => {
     return false
   }
 
-  // Four writes exceed the limit of undecided commands. Each is answered only because its refusal is repeated.
+  // Four writes exceed the limit of two. Each gets a response only because the follower resends its command, and the
+  // leader then repeats the refusal.
   const answers: (number | Failure | undefined)[] = []
   for (let i = 0; i < 4; i++) answers.push(cluster.put(follower, ++value, 10_000))
 

@@ -17,7 +17,8 @@ function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
 }
 
 // In a survey, a member asks the others for health reports. Each report repeats the survey's number, and also answers
-// all surveys with lower numbers.
+// all surveys with lower numbers. Suppose that a member sends survey 900, restarts on an older copy of its disk, and
+// then sends survey 500. A late report for 900 says nothing about the present, and must not count for 500.
 test('a report for a forgotten run does not answer a survey with a lower number', () => {
   const { cluster, id } = started('raft')
   const leader = cluster.present(present(cluster.leader(), 'a leader'))
@@ -27,7 +28,8 @@ test('a report for a forgotten run does not answer a survey with a lower number'
   // The leader has not issued this number, so it can only be from a run that its disk has forgotten.
   leader.health.handleReport(id, { ...report, survey: survey + 1000 })
 
-  expect(leader.health.awaits(id, survey)).toBe(true)
+  const isStillUnanswered = leader.health.awaits(id, survey)
+  expect(isStillUnanswered).toBe(true)
 })
 
 test('read IDs use up the epoch, so that a long run never reaches those of the next one', () => {

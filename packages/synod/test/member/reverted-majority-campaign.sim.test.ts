@@ -45,6 +45,7 @@ function copyAndRestore(
   const uncopiedCount = Math.floor(random(draws) * (nodes.length / 2))
   for (const id of shuffled(draws, nodes).slice(uncopiedCount)) {
     cluster.copyVolume(id)
+    // Sometimes the leader or the membership changes before the next copy.
     if (random(draws) < 0.3) cluster.restart(cluster.leader() ?? id)
     if (random(draws) < 0.3) requestLearner(cluster, `never-started-${id}`)
     cluster.operate(pick(draws, spacings))
@@ -74,12 +75,17 @@ function crashDuringRecovery({ cluster, draws }: Restored): void {
     cluster.run(100, () => cluster.hasRecovered)
   }
 
-  for (let crashes = pick(draws, [0, 1, 2, 4]); crashes > 0; crashes--) {
-    cluster.run(random(draws) * pick(draws, [2, 10, 100]))
-    const id = pick(draws, [cluster.leader() ?? 'a', ...cluster.members])
-    cluster.powerCut(id)
-    cluster.operate(pick(draws, [0, 100, 700]))
-    cluster.start(id)
+  const crashCount = pick(draws, [0, 1, 2, 4])
+  for (let i = 0; i < crashCount; i++) {
+    const msUntilCrash = random(draws) * pick(draws, [2, 10, 100])
+    cluster.run(msUntilCrash)
+
+    // The leader is listed twice, and so is the most likely victim.
+    const victim = pick(draws, [cluster.leader() ?? 'a', ...cluster.members])
+    const downtimeMs = pick(draws, [0, 100, 700])
+    cluster.powerCut(victim)
+    cluster.operate(downtimeMs)
+    cluster.start(victim)
   }
 }
 
@@ -107,17 +113,15 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.missingAt('a', expected)).toEqual([])
   })
 
-  test.each(seeds.slice(0, seeds.length / 3))(
-    'without the option, no write contradicts the lost ones: seed %d',
-    (seed) => {
-      // The copies are made 6.5 s apart. That is long enough for each copy to show that the earlier ones are outdated.
-      const { cluster } = copyAndRestore(engine, { seed, spacings: [6500] })
-      const acknowledgedBefore = [...cluster.acknowledged]
+  const firstThirdOfSeeds = seeds.slice(0, seeds.length / 3)
+  test.each(firstThirdOfSeeds)('without the option, no write contradicts the lost ones: seed %d', (seed) => {
+    // The copies are made 6.5 s apart. That is long enough for each copy to show that the earlier ones are outdated.
+    const { cluster } = copyAndRestore(engine, { seed, spacings: [6500] })
+    const acknowledgedBefore = [...cluster.acknowledged]
 
-      for (const id of cluster.members) cluster.start(id)
+    for (const id of cluster.members) cluster.start(id)
 
-      expect(cluster.takesWrites(4000)).toBe(false)
-      expect(cluster.acknowledged).toEqual(acknowledgedBefore)
-    },
-  )
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.acknowledged).toEqual(acknowledgedBefore)
+  })
 })

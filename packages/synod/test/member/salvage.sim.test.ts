@@ -20,17 +20,8 @@ function startWithWrites(engine: EngineName, writes: number): TallyCluster {
   return cluster
 }
 
-/**
- * Reads a copy of a stopped member's files, and applies the log as far as it goes. `committed` has the values up to the
- * recorded commit index, and `all` includes the later ones.
- */
-function salvage(
-  cluster: TallyCluster,
-  id: NodeId,
-  engine: EngineName,
-  parts = engineParts({ engine }),
-): Salvaged & { committed: number[]; all: number[] } {
-  // The copy is on a disk of its own, whose operations wait in `steps`.
+/** Copies a member's files to a disk of their own. Its asynchronous operations complete only in `finishOperations`. */
+function copyDisk(cluster: TallyCluster, id: NodeId): { disk: VirtualDisk; finishOperations: () => void } {
   const steps: (() => void)[] = []
   const disk = new VirtualDisk({
     random: seeded(1),
@@ -41,12 +32,31 @@ function salvage(
   })
   for (const [name, { bytes }] of cluster.node(id).disk.files) disk.write(name, 0, bytes)
 
+  const finishOperations = (): void => {
+    while (steps.length > 0) steps.shift()?.()
+  }
+  return { disk, finishOperations }
+}
+
+/**
+ * Reads a copy of a stopped member's files, and applies the log as far as it goes. `committed` has the values up to the
+ * recorded commit index, and `all` includes the later ones.
+ */
+function salvage(
+  cluster: TallyCluster,
+  id: NodeId,
+  engine: EngineName,
+  parts = engineParts({ engine }),
+): Salvaged & { committed: number[]; all: number[] } {
+  const { disk, finishOperations } = copyDisk(cluster, id)
+
+  // `salvageMember` loads the snapshot into the machine, and returns the commands that follow it in the log.
   const machine = new TallyMachine()
   const outcomes: (Salvaged | Error)[] = []
   salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (outcome) =>
     outcomes.push(outcome),
   )
-  while (steps.length > 0) steps.shift()?.()
+  finishOperations()
   const salvaged = present(outcomes[0], 'the files are read')
   if (salvaged instanceof Error) throw salvaged
 

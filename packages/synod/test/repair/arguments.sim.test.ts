@@ -6,6 +6,10 @@ import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 // Goal: the way in which each engine repairs a member that has lost records is safe with up to five voters, and each of
 // its rules is needed. Method: model-check the specifications in this folder, and again with one rule left out (a
 // `mistake`), which must violate an invariant.
+//
+// In both models, one member may lose records at any time. It asks its peers for _reports_ of their state, fetches what
+// it may have acknowledged, and is then repaired. `elections` and `ballots` limit how many follow the first one, and
+// `entries` limits the entries that leaders append.
 
 /**
  * Searches the model. Returns whether the search was `complete`, the invariants that were `violated`, and the coverage
@@ -18,6 +22,7 @@ function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): objec
   return { complete, violated, reached }
 }
 
+/** The whole model was searched, no invariant was violated, and a repair can finish. */
 const safe = { complete: true, violated: [], reached: ['repaired'] }
 
 describe('Raft', () => {

@@ -9,6 +9,15 @@ import { prepareCluster } from '../fixtures/replicate/diverging-cluster.ts'
 // member has for itself. So `start('c', 20)` starts a member c on which 'local' adds 20, and `options('c', 20)` gives its
 // options. `totalIn(directory)` returns the total that is stored in a data directory.
 
+/** The amount for 'local' where only a member's directory matters, and no command is applied. */
+const anyAmount = 0
+
+/** Returns a log that discards everything but the errors, which go to a mock. */
+function logWithErrorSpy() {
+  const ignore = (): undefined => undefined
+  return { debug: ignore, info: ignore, warn: ignore, error: vi.fn<() => void>() }
+}
+
 const repairs = [
   { kind: 'plain', engine: 'raft', snapshotEntries: 1000 },
   { kind: 'sqlite', engine: 'raft', snapshotEntries: 4 },
@@ -31,6 +40,8 @@ test.each(repairs)(
     await c.propose(1)
     await c.propose('local')
     expect(await c.closed).toMatchObject({ code: 'diverged' })
+
+    // Its state is already wrong, so correct code does not get it back in. The others continue without it.
     await expect(start('c', 10)).rejects.toMatchObject({
       code: 'diverged',
       message: expect.stringMatching(/differs from the majority.*repairFromPeers/),
@@ -38,13 +49,14 @@ test.each(repairs)(
     await a.propose(100)
 
     const keptDirectory = await repairFromPeers(options('c', 10))
-    const error = vi.fn<() => void>()
-    const ignore = (): undefined => undefined
-    const log = { debug: ignore, info: ignore, warn: ignore, error }
+
     // The repaired member gets a snapshot, so it is correct even if its 'local' still adds 20. But PBFT takes snapshots
     // only at its checkpoints, so there the member may have to apply the command again.
-    const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
-    expect(error).not.toHaveBeenCalled()
+    const amountAfterRepair = engine === 'pbft' ? 10 : 20
+    const log = logWithErrorSpy()
+    const repaired = await start('c', amountAfterRepair, { log })
+    expect(log.error).not.toHaveBeenCalled()
+
     // The command 0 returns the total: 1 + 10 + 100.
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
@@ -67,9 +79,9 @@ for (const kind of ['collections', 'sqlite'] as const) {
     await all[0].propose('local')
     for (const member of all) expect((await member.closed)?.message).toContain('no majority')
 
-    const { data } = options('b', 0)
+    const { data } = options('b', anyAmount)
     const before = readdirSync(data)
-    await expect(repairFromPeers(options('b', 0))).rejects.toThrow('a repair needs a quorum')
+    await expect(repairFromPeers(options('b', anyAmount))).rejects.toThrow('a repair needs a quorum')
     expect(readdirSync(data)).toEqual(before)
 
     // Instead, the operator can restore a cluster from the directory of any one member.
@@ -87,7 +99,7 @@ test('a diverged database is kept with the commands that were not saved yet', as
   await c.propose('local')
   expect(await c.closed).toMatchObject({ code: 'diverged' })
 
-  expect(await totalIn(options('c', 0).data)).toBe(20)
+  expect(await totalIn(options('c', anyAmount).data)).toBe(20)
 })
 
 test('a member that has just diverged does not replace a good backup', async () => {

@@ -11,6 +11,7 @@ import { context, open } from '../fixtures/sqlite-store.ts'
 // open such a machine alone, without a cluster.
 
 test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
+  // The relation `up` leads from a job to its parent.
   const up = relations(jobs, ({ one }) => ({ up: one(jobs, { fields: [jobs.parent], references: [jobs.id] }) }))
   const probingMachine = sqlite({
     migrations,
@@ -19,15 +20,19 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
       work(db) {
         const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
 
-        // An upsert, an insert from a select, and an update all try to write the new column. The upsert runs twice, and
-        // leaves job 1 with the title "b". The insert copies it to job 2, whose parent is job 1.
+        // Three statements try to write the new column. The first is an upsert, which inserts job 1, and on its second
+        // run changes the title to "b".
         const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
         for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
+
+        // An insert from a select copies job 1 to job 2, whose parent is job 1.
         const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
         orm.insert(jobs).select(orm.select(child).from(jobs)).run()
+
+        // An update sets nothing but the new column.
         orm.update(jobs).set({ priority: 5 }).run()
 
-        // Read the new column through a subquery, and whole rows through a join and through the relation `up`.
+        // Read the new column through a subquery, and whole rows through a join and through the relation.
         const other = alias(jobs, 'other')
         const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
         return {

@@ -34,12 +34,13 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
   const fileOf = (folder: string) => join(cluster.root, `${folder}.backup`)
 
   const old = await cluster.start(optionsIn('old'))
-  const start = await old.read((_, { position }) => position)
+  // A position names a point in the stream of events. A subscription can begin after it.
+  const initialPosition = await old.read((_, { position }) => position)
   const result = await old.propose('first', { key: 'k' })
   await old.propose('tick')
   await old.backup(fileOf('saved'))
   await old.propose('later')
-  const later = await old.read((_, { position }) => position)
+  const positionAfterBackup = await old.read((_, { position }) => position)
 
   await crash(old, optionsIn('old').data)
   await backupFromDirectory(optionsIn('old'), fileOf('recovered'))
@@ -54,10 +55,11 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
     // The key is remembered, so the command returns its original result.
     expect(await member.propose('first', { key: 'k' })).toEqual(result)
     // The old events are still there, and the timer still produces new ones.
-    expect(await nextEvent(start)).toBe('first')
+    expect(await nextEvent(initialPosition)).toBe('first')
     expect(await nextEvent()).toBe('tick')
-    // The saved backup was made before the position `later`. In the other folders, a tick follows that position.
-    const eventOrErrorCode = await nextEvent(later).catch(({ detail }) => detail.code)
+
+    // The saved backup cannot know a position from after it was made. In the other folders, a tick follows it.
+    const eventOrErrorCode = await nextEvent(positionAfterBackup).catch(({ detail }) => detail.code)
     expect(eventOrErrorCode).toBe(folder === 'saved' ? 'position-unknown' : 'tick')
     await member.close()
   }

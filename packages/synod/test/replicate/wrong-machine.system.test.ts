@@ -11,8 +11,8 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 // Goal: a machine that cannot read the data is refused with the reason, and damages nothing. Method: members in this
 // process, on real files.
 //
-// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
-// letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
+// There are three kinds of machine: `counter` is a plain one, `inTables` uses collections, and `inDatabase` uses
+// SQLite. The data is always written by a SQLite machine.
 
 type Counter = Machine<number, number, number> | StorageMachine<unknown, number, unknown>
 
@@ -32,7 +32,14 @@ function checksumsOf(directory: string): Record<string, number> {
 const commandCount = 20
 const nextRowId = commandCount + 1
 
-/** Starts a cluster, applies `commandCount` commands, saves a backup, and stops it. `data` is member a's directory. */
+/**
+ * Starts a cluster with one member for each letter of `members`, applies `commandCount` commands, saves a backup, and
+ * stops it. Returns:
+ *
+ * - `start(node, machine, folder?)`, which starts a member again with any machine, by default in its old directory.
+ * - `options`, which takes the same arguments, and returns that member's options.
+ * - `backup`, the path of the backup, and `data`, member a's directory.
+ */
 async function runAndStop(members: string, machine: Counter) {
   const cluster = await LocalCluster.create()
   const options = (node: string, given: Counter, folder = node) => ({
@@ -87,7 +94,8 @@ test('a cluster survives starts with another kind of machine, and without the da
   for (const node of nodes) {
     const file = join(options(node, inDatabase).data, 'state.sqlite')
     renameSync(file, `${file}.away`)
-    // The others may have lagged, and may still have the log or a snapshot to rebuild the database from.
+    // Only a, which has applied every command, is sure to be refused for the missing database. If b or c has lagged, it
+    // may still have the log or a snapshot to rebuild the database from.
     if (node === 'a') await expect(start(node, inDatabase)).rejects.toThrow('are missing or empty')
     await expect(start(node, inTables)).rejects.toThrow('state of a sqlite machine')
     renameSync(`${file}.away`, file)

@@ -10,6 +10,10 @@ import type { KeyId } from '../key.ts'
  *     word 15          the number of evictions, which selects the slot to evict next
  *
  * A variable named `bucket` or `slot` holds the array index of the first word of that bucket or slot.
+ *
+ * For example, in a cache of four buckets, the hash 0x18000006 selects bucket number 2, so `bucket` is 32, and its
+ * slots begin at the indexes 32, 34, ..., 44. The hash has class 3. If no slot holds the key, bit 3 of word 46 decides
+ * what the miss means: if it is clear, the store lacks the key, and if it is set, the key may have been evicted.
  */
 const wordsPerBucket = 16
 const slotsPerBucket = 7

@@ -50,7 +50,14 @@ export function* sortKeys(table: KeyTable, keys: Uint32Array): Generator<void, v
 
 /**
  * A counting sort of one group by one digit. It counts the keys that have each digit, computes from the counts where
- * each subgroup begins, and then moves the keys there.
+ * each subgroup begins, and then moves the keys there. For example, to sort `xb xa2 x xa1` by the second byte:
+ *
+ *     digit                                  none    a          b
+ *     `positions` after `countDigits`        1       2          1
+ *     `positions` after `layOutSubgroups`    0       1          3
+ *     `sorted` after `moveToSubgroups`       x       xa2 xa1    xb
+ *
+ * Only the subgroup `xa2 xa1` has more than one key, so only it is queued, to be sorted by the third byte.
  */
 class CountingSort {
   private readonly table: KeyTable

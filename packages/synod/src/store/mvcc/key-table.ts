@@ -25,6 +25,15 @@ const inlineMax = 1024
  * Records are stored in chunks of memory, and are aligned to _units_ of two words (eight bytes). A key's ID is the
  * address of its record: the high bits are the number of the chunk, and the low 17 bits are the record's first unit in
  * that chunk.
+ *
+ * For example, the record of the key "foo" has 12 + 3 bytes, and so takes two units. If it begins at unit 10 of chunk 1:
+ *
+ *     its ID (`key`)    (1 << 17) + 10
+ *     its `unit`        key & unitMask = 10
+ *     its head          the chunk's words 20 to 22, from 2 * unit on
+ *     "foo"             the chunk's bytes 92 to 94, from 8 * unit + 12 on
+ *
+ * So the frequent expression `words[2 * unit + 2] & lengthMask` reads the length field in word 2 of the head.
  */
 const chunkBits = 17
 const unitsPerChunk = 2 ** chunkBits

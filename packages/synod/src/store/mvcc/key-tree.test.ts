@@ -17,7 +17,7 @@ const aBound = fc.option(aText, { nil: undefined })
 
 /**
  * Keys are added and removed in waves, so that nodes split and merge at every level. `addRun` adds consecutive keys
- * from that number on. `delete`, `remove` and `count` each have the first key of an interval that ends at `to`.
+ * from that number on. `deleteFrom`, `removeFrom` and `checkFrom` each begin an interval that ends at `to`.
  */
 const aStep = fc.oneof(
   { weight: 3, arbitrary: fc.record({ add: fc.array(aText, { maxLength: 300 }) }) },
@@ -25,9 +25,9 @@ const aStep = fc.oneof(
     weight: 2,
     arbitrary: fc.record({ addRun: fc.integer({ min: 0, max: 900 }), length: fc.integer({ min: 1, max: 900 }) }),
   },
-  { weight: 2, arbitrary: fc.record({ delete: aBound, to: aBound }) },
-  { weight: 3, arbitrary: fc.record({ remove: aBound, to: aBound }) },
-  { weight: 2, arbitrary: fc.record({ count: aText, to: aBound, most: fc.integer({ min: 1, max: 50 }) }) },
+  { weight: 2, arbitrary: fc.record({ deleteFrom: aBound, to: aBound }) },
+  { weight: 3, arbitrary: fc.record({ removeFrom: aBound, to: aBound }) },
+  { weight: 2, arbitrary: fc.record({ checkFrom: aText, to: aBound, most: fc.integer({ min: 1, max: 50 }) }) },
 )
 
 /** Checks the count of an interval, and scans of at most `most` keys, against the model. */
@@ -55,12 +55,12 @@ function runStep(subject: ModeledTree, step: Step): void {
     for (const text of step.add) subject.put(text)
   } else if ('addRun' in step) {
     for (let i = 0; i < step.length; i++) subject.put(`key${String(step.addRun + i).padStart(4, '0')}`)
-  } else if ('delete' in step) {
-    for (const key of subject.within(step.delete ?? '', step.to)) subject.delete(key.text)
-  } else if ('remove' in step) {
-    for (const key of subject.within(step.remove ?? '', step.to)) subject.remove(key.text)
+  } else if ('deleteFrom' in step) {
+    for (const key of subject.within(step.deleteFrom ?? '', step.to)) subject.delete(key.text)
+  } else if ('removeFrom' in step) {
+    for (const key of subject.within(step.removeFrom ?? '', step.to)) subject.remove(key.text)
   } else {
-    expectOrdered(subject, step.count, step.to, step.most)
+    expectOrdered(subject, step.checkFrom, step.to, step.most)
   }
 }
 

@@ -44,8 +44,18 @@ interface Subtree {
  * A B+ tree that keeps the store's keys in order, for range requests. Leaves hold key IDs, whose bytes are in the
  * `KeyTable`. Branches hold their bounds as strings.
  *
- * Deleted keys stay in the tree for reads at past revisions. Every node counts its existing (not deleted) keys, so an
- * interval can be counted without visiting them.
+ * Deleting a key and removing it are two separate steps. A _deleted_ key stays in the tree for reads at past revisions,
+ * and only stops being counted (`recount`). It is _removed_ (`remove`) once a compaction has freed all its changes.
+ *
+ * Every node counts its existing (not deleted) keys, so an interval can be counted without visiting them. In this
+ * tree, b is deleted:
+ *
+ *                 Branch: bounds ["d"], count 4
+ *                   /                       \
+ *     Leaf: a (b) c, length 3, count 2     Leaf: d e, length 2, count 2
+ *
+ * The number of existing keys below "e" is the left leaf's `count`, plus one for d. Nodes split and merge by the space
+ * that they use, which includes deleted keys, and not by their `count`.
  */
 export class KeyTree {
   private readonly table: KeyTable

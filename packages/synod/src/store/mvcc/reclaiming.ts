@@ -12,6 +12,14 @@ import type { RevisionLog } from './revisions.ts'
  * - `compacted` is the revision of the compaction, which decides what is obsolete.
  * - Changes after `wholeAfter` are kept even if they are obsolete, because a watch may still start there.
  * - Deletions after `keptFrom` are kept too, because the next incremental snapshot needs them.
+ *
+ * For example, after a snapshot at revision 7 and a compaction at 10, `keptFrom` is 7 and `wholeAfter` is 9. All of
+ * these changes are then obsolete:
+ *
+ *     a deletion at 6                        freed
+ *     a put at 8 that is overwritten at 9    freed
+ *     a deletion at 8                        kept until a later snapshot raises `keptFrom`, which starts another pass
+ *     a deletion at 10                       kept in any case, for a watch that starts at 10
  */
 export class Reclaiming {
   private readonly log: RevisionLog
@@ -20,8 +28,9 @@ export class Reclaiming {
   /** The index of the next page to process, or undefined if no pass is in progress. */
   private nextPage: number | undefined
   /**
-   * The bounds of the current pass, copied when it began. They must not rise during the pass, or it could keep an early
-   * change of a key and then free the last one. Freeing the last change removes the key, so none may be left by then.
+   * The bounds of the current pass, copied when it began. They must not rise during the pass. Otherwise the pass could
+   * keep a key's deletion in one page, and then free its last deletion in a later page. That would free the key's
+   * record, to which the first deletion still refers.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */

@@ -26,6 +26,8 @@ function pageWith(first: number): { page: Page; append: (modRevision: number, ol
 }
 
 test('a page keeps revisions and places on both sides of 2³², also when it grows and shrinks', () => {
+  // Of the 40 changes, number 10 is the first whose place needs more than 32 bits, and number 20 the first whose
+  // revision does. Each change links to the one before it (`older`), and to the one before that (`jump`).
   const first = 2 ** 32 - 10
   const { page, append } = pageWith(first)
   const firstRevision = 2 ** 32 - 20
@@ -51,6 +53,7 @@ test('a page keeps revisions and places on both sides of 2³², also when it gro
   // Make the changes 1 to 34 obsolete, and reclaim them. Six changes remain.
   const compacted = largeRevision + 100
   for (let i = 1; i < 35; i++) page.supersede(first + i, compacted)
+  // `wholeAfter` and `keptFrom` would spare obsolete changes after those revisions, but there are none that late.
   const keepNothingObsolete = { compacted, wholeAfter: compacted, keptFrom: Infinity }
   page.reclaim(keepNothingObsolete, () => undefined)
   page.shrink()

@@ -69,6 +69,14 @@ export interface ReclaimBounds {
  * - `place` numbers the changes of the whole log, and stays the same for as long as the change exists.
  * - `index` is the number of its row. This is `place - first`, until `shrink` drops the reclaimed rows.
  * - `row` is the array offset at which the row starts, which is `index * columnCount`.
+ *
+ * A change is freed in two steps. `reclaim` marks its row by setting the key to 0, and `shrink` later drops such rows.
+ * For example, take a page whose `first` is 1025, with five changes of which three are reclaimed:
+ *
+ *     place                    1025    1026    1027    1028    1029
+ *     is reclaimed             yes     yes     no      yes     no
+ *     index before `shrink`    0       1       2       3       4       count 5, live 2
+ *     index after `shrink`                     0               1       count 2, live 2, distances [2, 4]
  */
 export class Page {
   /** The page covers the places from `first` (inclusive) to `end` (exclusive). */

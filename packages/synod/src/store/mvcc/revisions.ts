@@ -24,8 +24,17 @@ const pagesPerStep = 32
  *
  * A compaction gives up the revisions before a given one, which is called `compacted` throughout. The revisions from
  * `compacted` on remain _readable_. Changes that no read of those can return are _obsolete_, and are later _reclaimed_
- * (freed) in the background. Two things can delay that: an open `LogReader` stops all reclaiming, and a `hold` stops
- * the reclaiming for later compactions.
+ * (freed) in the background. For example:
+ *
+ *     place    revision    change      older    after a compaction at revision 5
+ *     1        2           put a       0        obsolete, because place 3 has replaced it
+ *     2        3           put b       0        obsolete, because place 4 has replaced it
+ *     3        4           put a       1        needed by a read of a at revision 5
+ *     4        5           delete b    2        obsolete, because a read finds no b without it either
+ *     5        6           put a       3        needed by a read of a at revision 6
+ *
+ * Two things can delay the reclaiming. An open `LogReader` stops all of it. A `hold` stops it only for the compactions
+ * after a given revision.
  */
 export class RevisionLog {
   private readonly table: KeyTable
@@ -39,7 +48,7 @@ export class RevisionLog {
   count = 0
   /** Reclaiming spares even the obsolete changes of the revisions after this one, because a watch may start there. */
   wholeAfter = 0
-  /** The size of the changes that were reclaimed. */
+  /** The size of all changes that were ever reclaimed. With `size`, it adds up to everything that was ever appended. */
   private reclaimedSize = 0
   /** The result of the last `measure`: the size of all changes, reclaimed or not, that were obsolete at `compacted`. */
   private measured = { compacted: 0, size: 0 }
@@ -256,6 +265,8 @@ export class RevisionLog {
    */
   readableSize(compacted: number): number {
     finish(this.measure(compacted))
+    // Everything that was ever appended, minus everything that is obsolete. Reclaiming only moves bytes from `size` to
+    // `reclaimedSize`, and so changes neither amount.
     return this.size + this.reclaimedSize - this.measured.size
   }
 

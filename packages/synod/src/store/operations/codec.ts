@@ -8,7 +8,15 @@ import { operationRows, rowOf } from './table.ts'
 // table of operations (table.ts), which gives its _code_ and the functions that write and read its fields.
 //
 // An operation is encoded as its code, followed by its fields. A code is a _kind_ from 0 to 15. Those numbers are used
-// up, so the kinds 14 and 15 are followed by another byte, the _subkind_.
+// up, so the kinds 14 and 15 are followed by another byte, the _subkind_. The kind shares its byte with the number of
+// the format, which is 1. For example:
+//
+//     first bytes    code       operation
+//     11             [1]        put
+//     1e 01          [14, 1]    caller, which has no row, and is handled in this file
+//     1e 02          [14, 2]    session
+//     1e 05          [14]       users, whose row takes all other subkinds of 14, and reads the 05 itself
+//     1f 01          [15, 1]    upgrade
 
 /** From this kind on, a subkind follows. */
 const firstExtendedKind = 14

@@ -36,13 +36,15 @@ import { readUsersChange, writeUsersChange } from './users-codec.ts'
 //   - `isOncePerCommand` allows only one such operation in an entry of the log.
 //   - `forbidsCaller` rejects the operation if it is sent on behalf of a user.
 //
-// A check returns an error, or undefined to allow the operation.
+// A check returns an error, or undefined to allow the operation. For example, the row `leaseGrant` says that a grant
+// has the kind 5, is allowed at every level, needs a valid caller, fails during either alarm, and is subject to the
+// limit on leases.
 //
 // Members of different releases may run side by side, and a release skips an operation whose code it does not know.
-// All members must nevertheless count the same work, or they would reject different operations. So an operation that
-// some releases skip must not count as work.
-//
-// The helpers that follow are the values that many rows share.
+// Such an operation must not count as work. Otherwise a new member would use up its budget sooner than an old one, and
+// would reject a later operation that the old member applies.
+
+// The values that many rows share.
 
 /** Permission: there is nothing to check, because clients cannot request this operation. Only members propose it. */
 const membersOnly = (): undefined => undefined

@@ -43,11 +43,13 @@ describe('after a restart', () => {
     const [follower = 'b'] = cluster.followers()
     cluster.run(100)
 
+    // Copy the journal, and start the run whose records will be lost.
     const before = journalOf(cluster, follower)
     restartAndRun(cluster, follower)
     const client = new BackgroundClient(cluster)
 
-    // The checksums of the commands that the follower forwards, by sequence number.
+    // Record the checksums of the commands that the follower forwards, by sequence number. A number with two checksums
+    // has been used for two different commands.
     const checksumsBySequence = new Map<number, Set<number>>()
     cluster.onFrame = (from, _, frame) => {
       const message = messageIn(frame)
@@ -57,19 +59,22 @@ describe('after a restart', () => {
       return true
     }
 
+    // This run forwards three commands.
     for (const value of [100, 101, 102]) {
       client.submit(follower, value)
       cluster.run(30)
     }
     cluster.run(100)
 
+    // Destroy everything that this run has written to the journal, and start the next run.
     cluster.kill(follower)
     const damagedBytes = damageSince(cluster, follower, before)
     expect(damagedBytes).toBeGreaterThan(0)
     cluster.start(follower)
     cluster.run(10_000, () => cluster.present(follower).phase === 'running')
 
-    // The leader resends what was lost, so the previous run's commands are decided here a second time.
+    // The leader resends the lost entries, so the follower meets its old commands while it waits for these new ones.
+    // If a new command had an old number, its caller would be given the old command's position.
     for (const value of [200, 201, 202]) {
       client.submit(follower, value)
       cluster.run(8)

@@ -5,7 +5,7 @@ import { isSnapshotDue, snapshotAt, StoreWithSnapshots } from '../../fixtures/me
 // so it is due much sooner than a full one.
 
 // A snapshot is due when the journal has grown by 1/32 of the state's size. That amount is at most the limit `bytes`,
-// here 4,000, and at least 1/16 of the limit.
+// here 4,000, and at least 1/16 of the limit. The rows show the minimum, 64,000 / 32, and the maximum.
 test.for([
   { state: 10, journal: 250 },
   { state: 64_000, journal: 2000 },
@@ -20,7 +20,7 @@ test.for([
   expect(isSnapshotDue(snapshots, { entries: 1, journalBytes: journal + 100 })).toBe(true)
 })
 
-test('while a peer may need full snapshots, each waits until the journal has grown by half its size', () => {
+test('while a peer may need full snapshots, the next is due when the journal grows by half the state', () => {
   const member = new StoreWithSnapshots()
   // With a limit of two entries, a single entry makes a snapshot due only by its size.
   member.snapshots = member.snapshotsWithLimits({ entries: 2, bytes: 4000 })
@@ -39,6 +39,7 @@ test('while a peer may need full snapshots, each waits until the journal has gro
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   take(2)
 
+  // The next snapshot is due after about 6,000 / 2 bytes. Without the peer's request, it would be due after 250.
   expect(isSnapshotDue(snapshots, { entries: 1, journalBytes: 2900 })).toBe(false)
   expect(isSnapshotDue(snapshots, { entries: 1, journalBytes: 3100 })).toBe(true)
 })

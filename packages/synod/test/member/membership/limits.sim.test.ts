@@ -16,6 +16,8 @@ describe('a member that is added', () => {
       id,
       contact: JSON.stringify({ v: 1, peerUrls: [url] }),
     })
+
+    // By default a cluster may have one learner, so d uses up the limit.
     expect(cluster.change('a', learnerAt('d', 'http://d:1'))).toHaveProperty('index')
 
     const expectRejected = (change: MembershipChange, code: string): void =>
@@ -38,6 +40,7 @@ describe('a member that publishes its metadata', () => {
     for (const id of [follower, cluster.leader() ?? 'a']) cluster.present(id).publish({ name: 'long', clientUrls })
     cluster.run(5_000)
 
+    // Each of the two members logs one error, and writes still succeed afterward.
     const errors = cluster.logs.filter((line) => line.includes('cannot publish'))
     expect(errors).toHaveLength(2)
     expect(errors[0]).toMatch(/has \d+ characters, but the limit is 4096/)

@@ -31,16 +31,20 @@ function setUp({ writes }: { readonly writes: number }): Setup {
   return { cluster, id: present(cluster.followers()[0], 'somebody follows') }
 }
 
-/** Returns the newest file with this prefix that is not all zeros, and where its data ends. */
-function newestFile({ cluster, id }: Setup, prefix: string): { name: string; end: number } {
+/** Returns the follower's newest file with this prefix that is not all zeros. */
+function newestFile({ cluster, id }: Setup, prefix: string): { name: string; bytes: Uint8Array } {
   const files = [...cluster.node(id).disk.files].filter(
     ([name, { bytes }]) => name.startsWith(prefix) && bytes.some((byte) => byte > 0),
   )
   const byName = files.toSorted(([a], [b]) => (a < b ? -1 : 1))
   const [name, { bytes }] = present(byName.at(-1), `there is a ${prefix}`)
+  return { name, bytes }
+}
 
-  const withoutHeadCopy = prefix === 'journal-' ? bytes.subarray(0, -blockBytes) : bytes
-  return { name, end: withoutHeadCopy.findLastIndex((byte) => byte !== 0) + 1 }
+/** Returns the offset just after a segment's last record. */
+function endOfRecords(segment: Uint8Array): number {
+  const withoutHeadCopy = segment.subarray(0, -blockBytes)
+  return withoutHeadCopy.findLastIndex((byte) => byte !== 0) + 1
 }
 
 /**
@@ -94,8 +98,8 @@ test.each([
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
   // These writes are too few for a snapshot, so the journal holds all the data.
   const setup = setUp({ writes: 42 })
-  const { name, end } = newestFile(setup, 'journal-')
-  for (const offset of at(end)) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
+  const { name, bytes } = newestFile(setup, 'journal-')
+  for (const offset of at(endOfRecords(bytes))) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
 
   const errors = expectNoVoteUntilRepaired(setup)
   // A member can also notice a loss from the recorded length of its journal, but that length can be out of date. So the

@@ -6,13 +6,16 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // If most members are _reverted_ to older copies of their volumes, their peers cannot repair them. The cluster then
 // continues only if the operator starts every voter with the option `acceptRevertedMajority`, and only if that is safe.
 //
-// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
-// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
-// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
-// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
-// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
-// `missingAt(id, writes)` returns the writes that a member has not applied. `agree()` runs until all members have the
-// same state.
+// A member notices its revert when a peer remembers that its journal had got further. Such a position is called a
+// _watermark_, and is saved every 5 seconds. The tests use these methods of the cluster:
+//
+// - `copyVolumes` copies disks one after the other during writes, by default more than 5 seconds apart.
+// - `restoreVolumes` stops all members, and puts the copies back.
+// - `startAccepting` restarts members with the option, by default all voters.
+// - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
+// - `hasRecovered` says whether the voters have used the option to elect the best remaining log.
+// - `missingAt(id, writes)` returns the writes that a member has not applied.
+// - `agree()` runs until all members have the same state.
 
 /** Starts the voters a, b and c. */
 function started(engine: EngineName): VolumeCluster {

@@ -7,14 +7,16 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // If most members are _reverted_ to older copies of their volumes, and run with the option `acceptRevertedMajority`,
 // they hold a _recovery election_. The cluster continues from the newest copy.
 //
-// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
-// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
-// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
-// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
-// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
-// `missingAt(id, writes)` returns the writes that a member has not applied. `present(id)` returns a running member.
-// `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops it by
-// returning false.
+// A member notices its revert when a peer remembers that its journal had got further. Such a position is called a
+// _watermark_, and is saved every 5 seconds. The copies here are closer together than that. The tests use these methods:
+//
+// - `copyVolumes` copies disks one after the other during writes, so the last copy is the newest.
+// - `restoreVolumes` stops all members, and puts the copies back.
+// - `startAccepting` restarts members with the option, by default all voters.
+// - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
+// - `hasRecovered` says whether a recovery election has been held.
+// - `missingAt(id, writes)` returns the writes that a member has not applied.
+// - `present(id)` returns a running member. `agree()` runs until all members have the same state.
 
 /** Starts the voters a, b and c. */
 function started(engine: EngineName): VolumeCluster {
@@ -53,7 +55,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
     cluster.restoreVolumes()
     // Drop the engine's messages to and from c, and so its vote. Its other messages, such as reports, still arrive.
-    cluster.onFrame = (from, to, frame) => (from !== 'c' && to !== 'c') || !isEngineFrame(frame)
+    cluster.onFrame = (from, to, frame) => {
+      const isDropped = (from === 'c' || to === 'c') && isEngineFrame(frame)
+      return !isDropped
+    }
 
     cluster.startAccepting()
 

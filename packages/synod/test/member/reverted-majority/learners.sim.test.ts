@@ -5,11 +5,11 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // Voters that are _reverted_ to older copies of their volumes recover without their learners. A learner then follows
 // them, unless it has applied writes that they have discarded.
 //
-// `copyVolumes` copies disks one after the other during writes, and `restoreVolumes` stops all members and puts the
-// copies back. Members notice a revert by _watermarks_, which say how far each journal had got, and are saved every 5
-// seconds. By default, the copies are further apart than that. `startAccepting` restarts members with the option
-// `acceptRevertedMajority`, by default all voters. `operate(ms)` runs the cluster with writes, and `takesWrites(ms)`
-// returns whether one is acknowledged in that time. `hasRecovered` says whether a recovery election has been held.
+// - `copyVolumes` copies disks one after the other during writes, so the last copy is the newest.
+// - `restoreVolumes` stops all members, and puts the copies back.
+// - `startAccepting` restarts members with the option `acceptRevertedMajority`. The voters then elect the best
+//   remaining log, which `hasRecovered` reports.
+// - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
 
 /** Starts the voters a, b and c. */
 function started(engine: EngineName): VolumeCluster {

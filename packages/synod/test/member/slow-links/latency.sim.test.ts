@@ -46,7 +46,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(cluster.run(10_000, () => latencies.length >= 6 * callers)).toBe(true)
     // The first two rounds spread the callers out. A value is sent twice: to the leader, and from there.
     const afterTwoRounds = latencies.slice(2 * callers)
-    const sendTime = 8
+    const sendTime = 8 // For 100,000 bytes at 100 Mbit/s.
     expect(Math.max(...afterTwoRounds)).toBeLessThan(1.15 * (idealWriteAtFollower + 2 * sendTime))
   })
 
@@ -55,12 +55,14 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
 
     const latencies = timeWrites(cluster.members, { bytes: 10, count: 1000, interval: 2 })
 
+    // Three members have made 3,000 writes. Only the last ones must be fast, since the load has settled by then.
     const lastThird = latencies.slice(-1000)
     expect(Math.max(...lastThird)).toBeLessThan(1.15 * idealWriteAtFollower)
   })
 
   test('a lost entry is resent while later ones keep the link busy', () => {
     const { cluster, timeWrites } = startLedByA(engine, { links: regionalLink })
+    // Without c, every commit needs b.
     cluster.kill('c')
 
     let entries = 0
@@ -78,6 +80,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
 })
 
 describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have noticed a longer route', (engine) => {
+  /** Starts a cluster whose leader believes that a round trip takes no time, although it takes 60 ms. */
   function withStaleRoundTrips(): LinkedCluster {
     const world = startLedByA(engine, { links: regionalLink })
     vi.spyOn(world.cluster.present('a').core.links, 'roundTrip').mockReturnValue(0)
@@ -98,6 +101,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have no
 
     timeWrites(['a'], { bytes: 100, count: 1000, interval: 0.25 })
 
-    expect(cluster.present('a').status.lastIndex - before).toBeLessThan(20)
+    const entriesForAllWrites = cluster.present('a').status.lastIndex - before
+    expect(entriesForAllWrites).toBeLessThan(20)
   })
 })

@@ -10,7 +10,7 @@ import { exactly, regionalLink, startLedByA } from '../../fixtures/member/slow-l
 // by returning false.
 
 test('a snapshot transfer stops repeating its requests once a stalled link has recovered', () => {
-  // A chunk takes as long as one of the default size does at 10 Mbit/s.
+  // This models a link of 10 Mbit/s. To keep the test small, the chunks and the bandwidth are both divided by 32.
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 8192 }
   const { cluster, timeWrites, messageTypeOf } = startLedByA('raft', {
     linksTo: { c: { roundTrip: 300, megabits: 10 / 32 } },
@@ -37,7 +37,7 @@ test('a snapshot transfer stops repeating its requests once a stalled link has r
 
   cluster.start('c')
   expect(cluster.run(60_000, () => cluster.logs.includes('c info installed a snapshot'))).toBe(true)
-  // Only some of the chunks were sent twice.
+  // Of about 100 chunks, fewer than 40 were sent twice.
   expect(chunks).toBeLessThan(140)
 })
 
@@ -57,6 +57,7 @@ test('a snapshot transfer keeps many requests in flight', () => {
   cluster.start('c')
   expect(cluster.agree()).toBe(true)
 
+  // With one request at a time, these chunks would take more than 400 round trips.
   expect(chunkTimes.length).toBeGreaterThan(400)
   const roundTrips = (Math.max(...chunkTimes) - Math.min(...chunkTimes)) / regionalLink.roundTrip
   expect(roundTrips).toBeLessThan(10)

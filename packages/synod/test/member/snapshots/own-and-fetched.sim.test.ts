@@ -35,28 +35,36 @@ function snapshotsOf(cluster: TallyCluster, id: NodeId): Index[] {
   })
 }
 
+/** Puts an open gate before three kinds of operations on a member's disk. */
+function installGates(cluster: TallyCluster, id: NodeId) {
+  const { disk } = cluster.node(id)
+
+  const ownSnapshotRename = new Gate()
+  const rename = disk.rename.bind(disk)
+  disk.rename = (from, to, done) => ownSnapshotRename.pass(from === 'snapshot-aside', () => rename(from, to, done))
+
+  const journalSyncs = new Gate()
+  const sync = disk.sync.bind(disk)
+  disk.sync = (name, done) => journalSyncs.pass(name.startsWith('journal-'), () => sync(name, done))
+
+  const snapshotReads = new Gate()
+  const read = disk.read.bind(disk)
+  disk.read = (name, ...rest) => snapshotReads.pass(/^snapshot-\d/.test(name), () => read(name, ...rest))
+
+  return { ownSnapshotRename, journalSyncs, snapshotReads }
+}
+
 describe('a snapshot', () => {
   it('just adopted from the leader is not deleted when an older one of this member becomes durable', () => {
     const cluster = new TallyCluster({ seed: 3 })
     cluster.startAll()
     const [slow = 'b'] = cluster.followers()
-
-    // The gates hold back three kinds of disk operations of the follower: the rename that completes its own snapshot,
-    // the syncs of its journal, and the reading of a complete snapshot.
-    const ownSnapshot = new Gate()
-    const journal = new Gate()
-    const loading = new Gate()
     const { disk } = cluster.node(slow)
-    const rename = disk.rename.bind(disk)
-    const sync = disk.sync.bind(disk)
-    const read = disk.read.bind(disk)
-    disk.rename = (from, to, done) => ownSnapshot.pass(from === 'snapshot-aside', () => rename(from, to, done))
-    disk.sync = (name, done) => journal.pass(name.startsWith('journal-'), () => sync(name, done))
-    disk.read = (name, ...rest) => loading.pass(/^snapshot-\d/.test(name), () => read(name, ...rest))
+    const { ownSnapshotRename, journalSyncs, snapshotReads } = installGates(cluster, slow)
 
     // The follower begins a snapshot of its own, which waits for its rename. It then falls so far behind that it starts
     // to fetch the leader's snapshot.
-    ownSnapshot.closed = true
+    ownSnapshotRename.closed = true
     cluster.puts(1, 50)
     cluster.isolate(slow)
     cluster.puts(51, 200)
@@ -64,20 +72,20 @@ describe('a snapshot', () => {
     expect(cluster.run(1_000, () => disk.files.has('snapshot-incoming'))).toBe(true)
 
     // Both snapshots get their final names. The journal's record of the older one cannot become durable yet.
-    journal.closed = true
-    loading.closed = true
-    ownSnapshot.open()
+    journalSyncs.closed = true
+    snapshotReads.closed = true
+    ownSnapshotRename.open()
     expect(cluster.run(1_000, () => snapshotsOf(cluster, slow).length === 2)).toBe(true)
     const newest = Math.max(...snapshotsOf(cluster, slow))
 
     // The follower adopts the leader's snapshot, but cannot read it yet. Only now does the record of its own snapshot
     // become durable. The cleanup that follows must keep the newer file.
     cluster.run(5)
-    journal.open()
+    journalSyncs.open()
     cluster.run(100)
     expect(snapshotsOf(cluster, slow)).toEqual([newest])
 
-    loading.open()
+    snapshotReads.open()
     cluster.run(10)
     restartAndRun(cluster, slow)
     expect(errorsLoggedBy(cluster, slow)).toEqual([])

@@ -36,8 +36,8 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
   const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 8 })
   const start = async (folder: string) => cluster.start<unknown, number, unknown, unknown>(optionsIn(folder))
 
-  // A member's session counts its starts. Start twice, so that the old member's count is higher than that of a restored
-  // member with the same name, whose commands must be accepted nevertheless.
+  // A member's commands carry its session, which counts its starts. Start the old member twice, so that the backup
+  // knows a later session of a than the restored a begins with. The new commands must not be taken for outdated ones.
   const firstStart = await start('old')
   await firstStart.close()
   const old = await start('old')
@@ -85,23 +85,29 @@ test('a cluster is recovered from one PBFT member, and restored with the same en
   })
   const publicKeys = Object.fromEntries(pairs.map(({ name, publicKey }) => [name, publicKey]))
 
-  // Run a PBFT cluster, recover a backup from member d, and do the same with a cluster restored from that backup.
-  let total = 0
-  for (const folder of ['old', 'new']) {
+  /** Runs a PBFT cluster in which each member adds 1. Then stops it, and recovers `file` from member d's directory. */
+  const addFourAndRecover = async (folder: string, { restoredTotal }: { restoredTotal?: number } = {}) => {
     const startOne = async ({ name, key }: (typeof pairs)[number]) => {
       const byzantine = { machine: counterInTables, engine: 'pbft', signing: { key, publicKeys } } as const
       const options = { ...cluster.options(name, 'abcd', folder), ...byzantine }
-      if (folder === 'new') await restoreFromBackup(options, file)
+      if (restoredTotal !== undefined) await restoreFromBackup(options, file)
       return cluster.start(options)
     }
     const members = await Promise.all(pairs.map(startOne))
+
+    let total = restoredTotal ?? 0
     for (const member of members) {
       total++
       expect(await member.propose(1)).toBe(total)
     }
+
     await Promise.all(members.map(async (member) => member.close()))
     await backupFromDirectory({ data: join(cluster.root, folder, 'd'), machine: counterInTables }, file)
   }
+
+  // The first cluster starts empty, and the second is restored from the first one's backup.
+  await addFourAndRecover('old')
+  await addFourAndRecover('new', { restoredTotal: 4 })
 
   const options = { ...cluster.options('a', 'a'), machine: counterInTables, engine: 'multi-paxos' } as const
   await restoreFromBackup(options, file)
