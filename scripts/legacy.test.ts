@@ -33,8 +33,11 @@ const exceptions = [
   'synod/src/store/mvcc/revisions.ts: changedSince',
 ]
 
+const isSource = (path: string): boolean => /^\w+\/src\/.*\.tsx?$/.test(path) && !path.includes('.test.')
+
+/** All source files outside api/legacy. Their paths begin with the package's folder, as in `synod/src/core/ports.ts`. */
 const sources = filesOf(join(import.meta.dirname, '..', 'packages')).filter(
-  ({ path }) => /^\w+\/src\/.*\.tsx?$/.test(path) && !/\/api\/legacy\/|\.test\./.test(path),
+  ({ path }) => isSource(path) && !path.includes('/api/legacy/'),
 )
 
 /** Lists the deprecated declarations of a file, as `path: name`. */
@@ -44,7 +47,22 @@ function deprecatedIn({ path, text }: SourceFile): string[] {
   return Array.from(names, ([, name]) => `${path}: ${name}`)
 }
 
-/** Lists the imports of a file that load legacy code. An entry point loads its adapters, so importing one counts too. */
+/** The specifiers that lead to an entry point of one of our packages. */
+const entryPointSpecifiers = [
+  /^synod(\/[\w-]+)?$/, // synod, synod/raft
+  /\/internal\/api\b/,
+  /^@synod\/client\/(cluster|messages)$/,
+]
+
+/** Whether the file at `path` loads legacy code with this import. An entry point counts too: it loads its adapters. */
+function loadsLegacyCode(path: string, specifier: string): boolean {
+  const isRelative = specifier.startsWith('.')
+  if (isRelative) return posix.join(path, '..', specifier).includes('/src/api/')
+
+  return entryPointSpecifiers.some((pattern) => pattern.test(specifier))
+}
+
+/** Lists the imports of a file that load legacy code, as `path: specifier`. Only an entry point may have any. */
 function legacyImportsIn({ path, text }: SourceFile): string[] {
   const isEntryPoint = /^\w+\/src\/api\/[^/]+$/.test(path)
   if (isEntryPoint) return []
@@ -52,12 +70,8 @@ function legacyImportsIn({ path, text }: SourceFile): string[] {
   // Matches `… from 'x'`, `import 'x'` and `import('x')`.
   const imports = text.matchAll(/(?:^(?:import|export|\}).* from |^import |\bimport\()'([^']+)'/gm)
   const specifiers = Array.from(imports, ([, from = '']) => from)
-  const leadsIntoApiFolder = (from: string): boolean =>
-    from.startsWith('.')
-      ? posix.join(path, '..', from).includes('/src/api/')
-      : /^synod(\/[\w-]+)?$|\/internal\/api\b|^@synod\/client\/(cluster|messages)$/.test(from)
 
-  return specifiers.filter(leadsIntoApiFolder).map((from) => `${path}: ${from}`)
+  return specifiers.filter((from) => loadsLegacyCode(path, from)).map((from) => `${path}: ${from}`)
 }
 
 test('only the entry points import api/legacy', () => {

@@ -15,6 +15,9 @@ interface Target {
   readonly default: string
 }
 
+/** One entry of `exports`. It may have a separate target for browsers. */
+type Export = string | null | (Target & { readonly browser?: Target })
+
 interface Manifest {
   readonly name: string
   readonly version: string
@@ -22,7 +25,7 @@ interface Manifest {
   readonly bin?: Readonly<Record<string, string>>
   readonly dependencies?: Readonly<Record<string, string>>
   readonly peerDependencies?: Readonly<Record<string, string>>
-  readonly exports?: Readonly<Record<string, string | null | (Target & { readonly browser?: Target })>>
+  readonly exports?: Readonly<Record<string, Export>>
 }
 
 function manifest(folder: string): Manifest {
@@ -35,7 +38,10 @@ const library = manifest('packages/synod')
 
 const allEntries = published.flatMap((folder) => entryPointsOf(join(root, folder)))
 
-/** The names that the entry points export from api/legacy, as `voting from synod`. A scope's `@` is dropped. */
+/**
+ * The legacy names of all entry points, as `voting from synod`. A scope's `@` is dropped. The legacy names of api/raft.ts
+ * are in api/legacy/raft.ts, which has a statement `export { name } from '…'` for each.
+ */
 function legacyExports(): string[] {
   return allEntries.flatMap(({ folder, file: entryFile, specifier }) => {
     const legacyPath = join(folder, 'src/api/legacy', `${entryFile}.ts`)
@@ -52,6 +58,12 @@ function synodImportsIn({ text }: SourceFile): string[] {
     const names = list.split(',').map((item) => /(?:type )?(\w+)/.exec(item)?.[1])
     return names.map((name) => `${name} from ${from}`)
   })
+}
+
+/** The Synod packages that a manifest depends on, each with the version that it asks for. */
+function synodDependenciesOf({ dependencies, peerDependencies }: Manifest): [name: string, version: string][] {
+  const all = Object.entries({ ...dependencies, ...peerDependencies })
+  return all.filter(([name]) => name === 'synod' || name.startsWith('@synod/'))
 }
 
 describe('the published packages', () => {
@@ -74,17 +86,20 @@ describe('the published packages', () => {
     expect(imported.filter((one) => legacy.includes(one) || one.includes('/internal/'))).toEqual([])
   })
 
-  test('share one version number, which the change log and the README mention', () => {
+  test.each([...published, 'packages/web', 'bench', 'examples'])(
+    "%s has the library's version, and depends on that version of the others",
+    (folder) => {
+      const own = manifest(folder)
+
+      expect(own.version).toBe(library.version)
+      for (const [name, wanted] of synodDependenciesOf(own)) expect(wanted, name).toBe(library.version)
+    },
+  )
+
+  test('have a version that the change log and the README mention', () => {
     const { version } = library
-    for (const folder of [...published, 'packages/web', 'bench', 'examples']) {
-      const { version: own, dependencies, peerDependencies } = manifest(folder)
-      expect(own, folder).toBe(version)
-      const ours = Object.entries({ ...dependencies, ...peerDependencies }).filter(([name]) =>
-        /^(@synod\/|synod$)/.test(name),
-      )
-      for (const [name, wanted] of ours) expect(wanted, `${name} in ${folder}`).toBe(version)
-    }
     const changes = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
+
     expect(changes).toContain(`\n## ${version}`)
     expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(version)
   })
@@ -106,13 +121,20 @@ describe('the root package', () => {
     default: pathFromRoot(folder, built),
   })
 
+  /** What the root must export for one entry of the library's `exports`. A plain string or null is copied as it is. */
+  function libraryExportFromRoot(entry: Export): Export {
+    if (typeof entry === 'string' || entry === null) return entry
+
+    const target = targetFromRoot('packages/synod', entry)
+    if (entry.browser === undefined) return target
+    return { ...target, browser: targetFromRoot('packages/synod', entry.browser) }
+  }
+
   test('exports the library, the client and the server', () => {
-    const libraryExports = Object.entries(library.exports ?? {}).map(([name, target]) => {
-      if (typeof target === 'string' || target === null) return [name, target]
-      const inBrowsers =
-        target.browser === undefined ? {} : { browser: targetFromRoot('packages/synod', target.browser) }
-      return [name, { ...inBrowsers, ...targetFromRoot('packages/synod', target) }]
-    })
+    const libraryExports = Object.entries(library.exports ?? {}).map(([name, entry]) => [
+      name,
+      libraryExportFromRoot(entry),
+    ])
     const serverExport = (name: string): Target => targetFromRoot('packages/server', server.exports?.[name] as Target)
 
     expect(rootManifest.exports).toEqual({

@@ -15,47 +15,82 @@ import { check } from './history.ts'
 // The checker of the chaos runs accepts every history that a correct store can produce. A `Recorder` plays the store,
 // and `rules()` returns the names of the rules that the checker reports as violated.
 
+const kinds = [
+  'put',
+  'delete',
+  'read',
+  'rejected write',
+  'unknown write',
+  'unknown delete',
+  'guard holds',
+  'guard fails',
+] as const
+
+/** One operation of a client. A guard is a write's condition on the mod revision of a key. */
+interface Step {
+  readonly kind: (typeof kinds)[number]
+  readonly key: string
+  /** Whether an operation with an unknown outcome takes effect. */
+  readonly applied: boolean
+}
+
+/**
+ * Performs a step as a correct store would. `record` only adds the client's operation, `apply` only changes the store,
+ * and `put`, `remove` and `read` do both. `index` makes the written values unique.
+ */
+function perform(run: Recorder, { kind, key, applied }: Step, index: number): void {
+  const value = `v${index}`
+  // At every other step, the second change is a deletion.
+  const twoChanges = [
+    { key, value },
+    { key: 'other', value: index % 2 === 0 ? undefined : `w${index}` },
+  ]
+
+  switch (kind) {
+    case 'put':
+      run.put(key, value)
+      break
+    case 'delete':
+      run.remove(key)
+      break
+    case 'read':
+      run.read('a', 'b', 'c')
+      break
+    case 'rejected write':
+      run.record(write(twoChanges), rejected)
+      break
+    case 'unknown write':
+      run.record(write(twoChanges), unknown)
+      if (applied) run.apply(twoChanges)
+      break
+    case 'unknown delete':
+      run.record({ type: 'delete', key }, unknown)
+      if (applied) run.apply([{ key, value: undefined }])
+      break
+    case 'guard holds':
+      run.put(key, value, { key, modRevision: run.state.get(key)?.modRevision ?? 0 })
+      break
+    case 'guard fails': {
+      // No run reaches revision 999. The response shows the key's current version, if the key exists.
+      const found = [...run.state.values()].filter((version) => version.key === key)
+      run.record(write(twoChanges, { key, modRevision: 999 }), unchangedAt(run.revision, found))
+      break
+    }
+  }
+}
+
 describe('a valid history', () => {
   test('has no violations for any sequence of operations', () => {
-    const kinds = fc.constantFrom(
-      'put',
-      'delete',
-      'read',
-      'rejected write',
-      'unknown write',
-      'unknown delete',
-      'guard holds',
-      'guard fails',
-    )
-    const step = fc.record({ kind: kinds, key: fc.constantFrom('a', 'b', 'c'), applied: fc.boolean() })
+    const anyStep = fc.record({
+      kind: fc.constantFrom(...kinds),
+      key: fc.constantFrom('a', 'b', 'c'),
+      applied: fc.boolean(),
+    })
 
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 60 }), (steps) => {
         const run = new Recorder()
-        for (const [index, { kind, key, applied }] of steps.entries()) {
-          // A write of two keys, which deletes the second one at every other step.
-          const changes = [
-            { key, value: `v${index}` },
-            { key: 'other', value: index % 2 === 0 ? undefined : `w${index}` },
-          ]
-          if (kind === 'put') run.put(key, `v${index}`)
-          else if (kind === 'delete') run.remove(key)
-          else if (kind === 'read') run.read('a', 'b', 'c')
-          else if (kind === 'rejected write') run.record(write(changes), rejected)
-          else if (kind === 'unknown write') {
-            run.record(write(changes), unknown)
-            if (applied) run.apply(changes)
-          } else if (kind === 'unknown delete') {
-            run.record({ type: 'delete', key }, unknown)
-            if (applied) run.apply([{ key, value: undefined }])
-          } else if (kind === 'guard holds') {
-            run.put(key, `v${index}`, { key, modRevision: run.state.get(key)?.modRevision ?? 0 })
-          } else {
-            // The guard fails, because no run reaches revision 999.
-            const found = [...run.state.values()].filter((version) => version.key === key)
-            run.record(write(changes, { key, modRevision: 999 }), unchangedAt(run.revision, found))
-          }
-        }
+        for (const [index, step] of steps.entries()) perform(run, step, index)
 
         expect(check(run.operations, run.history)).toEqual([])
       }),
@@ -76,6 +111,7 @@ describe('a valid history', () => {
   })
 
   test('may return stale data to a serializable read, and a requested past revision to any read', () => {
+    // `twoPuts` writes a at revision 2 and b at 3. Both reads see the state of revision 2, without b.
     const run = twoPuts()
     run.record({ type: 'read', keys: ['a', 'b'], serializable: true }, unchangedAt(2, [aAtRevision2]))
     run.record({ type: 'read', keys: ['a', 'b'], serializable: false, at: 2 }, unchangedAt(3, [aAtRevision2]))

@@ -21,63 +21,92 @@ const segmentBytes = 16_384
 const headOffsets = [0, segmentBytes - 4096]
 const versionOffsetInHead = 8
 
-/** The journal has the values 1 to 3 from this release. `after` gives the next release access to the same disk. */
-function oldJournal(): { before: current.Bench; after: current.Bench } {
-  const before = new current.Bench()
-  before.formatted()
-  current.write(before, before.opened().journal, 1, 3)
-  const after = Object.assign(new next.Bench(), { disk: before.disk, steps: before.steps })
-  return { before, after }
+/** One disk, as each of the two releases accesses it. */
+interface Releases {
+  readonly thisRelease: current.Bench
+  readonly nextRelease: current.Bench
+}
+
+/** A journal to which this release has appended the values 1 to 3. */
+function oldJournal(): Releases {
+  const thisRelease = new current.Bench()
+  thisRelease.formatted()
+  current.write(thisRelease, thisRelease.opened().journal, 1, 3)
+
+  // The disk adds its pending operations to the queue `steps`, so the two must share that too.
+  const nextRelease = Object.assign(new next.Bench(), { disk: thisRelease.disk, steps: thisRelease.steps })
+  return { thisRelease, nextRelease }
+}
+
+/** Starts the next release, and appends the values `from` to `to`. */
+function startAndAppend(nextRelease: current.Bench, { from, to }: { from: number; to: number }): void {
+  next.write(nextRelease, nextRelease.opened().journal, from, to)
 }
 
 /** Like `oldJournal`, but the next release has appended the values 4 to 6. */
-function upgradedJournal(): { before: current.Bench; after: current.Bench } {
-  const { before, after } = oldJournal()
-  next.write(after, after.opened().journal, 4, 6)
-  return { before, after }
+function upgradedJournal(): Releases {
+  const releases = oldJournal()
+  startAndAppend(releases.nextRelease, { from: 4, to: 6 })
+  return releases
+}
+
+/** Starts a release, and cuts the power after `operationCount` disk operations. Returns whether startup had finished. */
+function startUntilPowerCut(release: current.Bench, operationCount: number): boolean {
+  const journal = release.journal()
+  release.scan(journal)
+  journal.begin(journal.epoch)
+
+  const pending = release.steps
+  for (let i = 0; i < operationCount; i++) {
+    const complete = present(pending.shift(), 'startup has another step')
+    complete()
+  }
+
+  const hasFinished = pending.length === 0
+  release.powerCut()
+  return hasFinished
 }
 
 test('the next release continues in a new segment, and this release refuses the journal', () => {
-  const { before, after } = upgradedJournal()
-  const { segments, items } = after.scan()
+  const { thisRelease, nextRelease } = upgradedJournal()
+
+  const { segments, items } = nextRelease.scan()
+
   expect(segments.map(({ version }) => version)).toEqual([formatVersion, nextVersion])
   expect(current.values(items)).toEqual([1, 2, 3, 4, 5, 6])
-  expect(before.outcome()).toMatchObject(refusal)
+  expect(thisRelease.outcome()).toMatchObject(refusal)
 })
 
 test('records keep their version when both heads of their segment are lost', () => {
-  const { before, after } = upgradedJournal()
-  for (const offset of headOffsets) before.disk.corrupt(newSegment, offset)
+  const { thisRelease, nextRelease } = upgradedJournal()
+  for (const offset of headOffsets) thisRelease.disk.corrupt(newSegment, offset)
 
-  const { segments, items } = after.scan()
+  const { segments, items } = nextRelease.scan()
+
+  // The empty checkpoint shows that neither head could be read.
   expect(segments.at(-1)).toMatchObject({ version: nextVersion, checkpoint: new Uint8Array(0) })
   expect(current.values(items)).toEqual([1, 2, 3, 4, 5, 6])
-  expect(before.outcome()).toMatchObject(refusal)
+  expect(thisRelease.outcome()).toMatchObject(refusal)
 })
 
 test('a head whose version was damaged into another supported one is not used', () => {
-  const { before, after } = upgradedJournal()
-  const writeError = before.disk.write(newSegment, versionOffsetInHead, Uint8Array.of(formatVersion))
+  const { thisRelease, nextRelease } = upgradedJournal()
+  const writeError = thisRelease.disk.write(newSegment, versionOffsetInHead, Uint8Array.of(formatVersion))
   expect(writeError).toBeUndefined()
 
-  expect(after.scan().segments.at(-1)?.version).toBe(nextVersion)
+  expect(nextRelease.scan().segments.at(-1)?.version).toBe(nextVersion)
 })
 
 test('a power cut at any step of the first start loses no record', () => {
-  let steps = 0
-  for (let isDone = false; !isDone; steps++) {
-    // Start the next release, but let only `steps` of its disk operations complete. `after.steps` has the pending ones.
-    const { after } = oldJournal()
-    const journal = after.journal()
-    after.scan(journal)
-    journal.begin(journal.epoch)
-    for (let i = 0; i < steps; i++) present(after.steps.shift(), 'startup has another step')()
-    isDone = after.steps.length === 0
-    after.powerCut()
+  // Cut the power one disk operation later each time, until the cut comes after the end of startup.
+  let operationCount = 0
+  for (let hasFinished = false; !hasFinished; operationCount++) {
+    const { nextRelease } = oldJournal()
+    hasFinished = startUntilPowerCut(nextRelease, operationCount)
 
-    // Restart, and append the value 4.
-    next.write(after, after.opened().journal, 4, 4)
-    expect(current.values(after.scan().items), `after ${steps} steps`).toEqual([1, 2, 3, 4])
+    startAndAppend(nextRelease, { from: 4, to: 4 })
+    expect(current.values(nextRelease.scan().items), `after ${operationCount} steps`).toEqual([1, 2, 3, 4])
   }
-  expect(steps).toBeGreaterThan(2)
+
+  expect(operationCount).toBeGreaterThan(2)
 })

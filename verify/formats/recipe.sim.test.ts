@@ -1,26 +1,23 @@
-import assert from 'node:assert/strict'
-import { generateKeyPairSync } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../packages/synod/src/api/index.ts'
 import { formatVersions, present, type Codec, type Reader } from '../../packages/synod/src/core/index.ts'
 import { freePorts } from '../free-ports.ts'
+import { MixedCluster, type Engine, type Release } from './mixed-cluster.ts'
 import { importNext, isolateNext, nextVersion } from './next-release.ts'
 
-// Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library follows the recipe, and adds a
-// field to every record and message. A cluster with real connections and directories moves to it member by member.
-
-type Release = typeof current
-type Engine = current.ReplicationEngine
+// Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library (`next`) follows the
+// recipe, and adds a field to every record and message. A cluster with real connections and directories moves to it
+// member by member.
 
 const next = await importNext<Release>('src/api/index.ts')
 const currentVersion = formatVersions.highest
 /** The value of the new field. */
 const field = 0xf1e1d
 
-/** Adds the field to an engine of the next release. Returns what its decoders have seen, as `record 4 with field`. */
+/**
+ * Patches an engine's codec in the next release, so that it appends the field to each record and message. Returns a set
+ * that grows as the patched decoders read. Its entries name the kind and the version, as in `record 4 with field`.
+ */
 async function addField(engine: Engine, codecName: string): Promise<Set<string>> {
   const module = await importNext<Record<string, Codec<unknown, unknown>>>(`src/protocols/${engine}/index.ts`)
   const codec = present(module[codecName], 'the engine has a codec')
@@ -50,60 +47,6 @@ async function addField(engine: Engine, codecName: string): Promise<Set<string>>
   return seen
 }
 
-const machine = { initial: () => 0, apply: (count: number, add: number) => count + add }
-
-/** Members of either release that share a counter. */
-class Cluster {
-  readonly running = new Map<string, current.Replicated<number, number, number>>()
-  /** Log lines that report damage. */
-  readonly damage: string[] = []
-  private readonly folder = mkdtempSync(join(tmpdir(), 'synod-recipe-'))
-  private readonly engine: Engine
-  private readonly members: Record<string, string>
-  private readonly keys: Record<string, { readonly privateKey: string; readonly publicKey: string }>
-  private count = 0
-
-  constructor(engine: Engine, names: readonly string[], port: number) {
-    const pem = {
-      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-      publicKeyEncoding: { type: 'spki', format: 'pem' },
-    } as const
-    this.engine = engine
-    this.members = Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${port + i}`]))
-    this.keys = Object.fromEntries(names.map((name) => [name, generateKeyPairSync('ed25519', pem)]))
-    onTestFinished(async () => {
-      await Promise.all([...this.running.keys()].map(async (name) => this.stop(name)))
-      rmSync(this.folder, { recursive: true })
-    })
-  }
-
-  async start(node: string, release: Release): Promise<void> {
-    const { engine, members, keys } = this
-    const publicKeys = Object.fromEntries(Object.entries(keys).map(([name, { publicKey }]) => [name, publicKey]))
-    const signing =
-      engine === 'pbft' ? { signing: { key: present(keys[node], `${node} has keys`).privateKey, publicKeys } } : {}
-    const note = (message: string): void => {
-      if (/damaged|corrupt/.test(message)) this.damage.push(message)
-    }
-    const log = { debug: note, info: note, warn: note, error: note }
-
-    const data = join(this.folder, node)
-    const options = { node, data, members, engine, machine, log, electionTimeout: 300, snapshotEntries: 10, ...signing }
-    this.running.set(node, await release.replicate(options))
-  }
-
-  async stop(node: string): Promise<void> {
-    await this.running.get(node)?.close()
-    this.running.delete(node)
-  }
-
-  /** Adds 1 to the counter through each running member, and then checks that all read the same total. */
-  async assertProgress(): Promise<void> {
-    for (const member of this.running.values()) assert.equal(await member.propose(1), ++this.count)
-    for (const member of this.running.values()) assert.equal(await member.read(), this.count)
-  }
-}
-
 test.each([
   { engine: 'raft', codec: 'raftCodec', members: ['a', 'b', 'c'] },
   { engine: 'multi-paxos', codec: 'multiPaxosCodec', members: ['a', 'b', 'c'] },
@@ -115,17 +58,18 @@ test.each([
     const endIsolation = isolateNext()
     onTestFinished(endIsolation)
     const seen = await addField(engine, codec)
-    const cluster = new Cluster(engine, members, await freePorts(members.length))
+    const cluster = new MixedCluster(engine, members, await freePorts(members.length))
     await Promise.all(members.map(async (name) => cluster.start(name, current)))
     await cluster.assertProgress()
 
-    // The leader goes first, so that elections and PBFT's view changes involve both releases. The others decide without
-    // the member, so under PBFT it has to verify certificates that its peers relay.
     const notUpgraded: string[] = [...members]
     const upgradeOne = async (): Promise<string> => {
-      const leader = notUpgraded.find((each) => cluster.running.get(each)?.leads === true)
+      // The leader goes first, so that elections and PBFT's view changes involve both releases.
+      const leader = notUpgraded.find((each) => cluster.leads(each))
       const name = present(leader ?? notUpgraded[0], 'a member is left')
       notUpgraded.splice(notUpgraded.indexOf(name), 1)
+
+      // The others make progress without the member. Under PBFT, it must later verify the certificates that they relay.
       await cluster.stop(name)
       await cluster.assertProgress()
       await cluster.start(name, next)

@@ -5,12 +5,18 @@ import { Machines } from './machines.ts'
 import { workstation } from './steps.ts'
 
 // Goal: the links and commands in docs/learn/consensus.md work. Each idea on that page has a heading and three lines:
-// "Watch" names a lesson, "Run" a command, and "Code" a function.
+//
+//     - Watch: `synod play LESSON` ([title](path/LESSON.json))
+//     - Run: `COMMAND` VERB …
+//     - Code: [`function`](path/file.ts)
+//
+// The verb says what to expect of the command. One that "finds" something must end with a violation. Any other must
+// succeed, and one that "reaches" something must also list Figure 8 of the Raft paper among the coverage goals it met.
 
 const folder = join(import.meta.dirname, '../../docs/learn')
 const page = readFileSync(join(folder, 'consensus.md'), 'utf8')
 const ideas = page.split(/^### /m).slice(1)
-/** From each "Run" line: the command, and the verb after it, which says what the command shows. */
+/** The command and the verb of each "Run" line. */
 const commands = [...page.matchAll(/^- Run: `(.+?)` (\w+)/gm)]
 
 test('each idea has a lesson, a command and code', () => {
@@ -19,12 +25,18 @@ test('each idea has a lesson, a command and code', () => {
   for (const idea of ideas) expect(idea).toMatch(/^- Watch: `synod play .+\n- Run: .+\n- Code: \[`/m)
 })
 
+/** Whether the source has a top-level declaration or a method of this name. */
+function declares(source: string, name: string): boolean {
+  const topLevel = new RegExp(`^(export )?(function|const|class) ${name}\\b`, 'm')
+  const method = new RegExp(`^  (private )?${name}\\(.*\\{$`, 'm')
+  return topLevel.test(source) || method.test(source)
+}
+
 test('each function is declared in the file that it links to', () => {
-  // A link looks like [`name`](file.ts). The name is a top-level declaration or a method.
-  const missing = [...page.matchAll(/\[`(\w+)`\]\((.+?\.ts)\)/g)].filter(([, name, file = '']) => {
-    const declaration = new RegExp(`^(export )?(function|const|class) ${name}\\b|^  (private )?${name}\\(.*\\{$`, 'm')
-    return !declaration.test(readFileSync(join(folder, file), 'utf8'))
-  })
+  // Matches: [`NAME`](FILE.ts)
+  const links = [...page.matchAll(/\[`(\w+)`\]\((.+?\.ts)\)/g)]
+
+  const missing = links.filter(([, name = '', file = '']) => !declares(readFileSync(join(folder, file), 'utf8'), name))
 
   expect(missing.map(([link]) => link)).toEqual([])
 })
@@ -45,15 +57,12 @@ for (const [, command = '', verb] of commands) {
     using machines = await Machines.create()
     const run = machines.start(workstation, command)
 
-    // The page says that a command "finds" something if it ends with a violation. A crash also exits with 1, so look
-    // for the hint on how to replay the violation.
-    const findsViolation = verb === 'finds'
     const code = await run.exited
-    expect({ code, output: run.output() }).toEqual({
-      code: findsViolation ? 1 : 0,
-      output: expect.stringMatching(findsViolation ? /--artefact/ : /\S/),
-    })
-    // The command that "reaches" something must list Figure 8 of the Raft paper among the coverage goals it has met.
+
+    // A crash also exits with 1, so recognize a violation by the hint on how to replay it.
+    const violation = { code: 1, output: expect.stringMatching(/--artefact/) }
+    const success = { code: 0, output: expect.stringMatching(/\S/) }
+    expect({ code, output: run.output() }).toEqual(verb === 'finds' ? violation : success)
     if (verb === 'reaches') expect(run.output()).toMatch(/^Reached:\n( {2}.*\n)* {2}.*Figure 8/m)
   })
 }

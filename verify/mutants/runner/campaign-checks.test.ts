@@ -9,8 +9,9 @@ import { campaigns, engineCampaigns, readEntries } from './mutant.ts'
 // Goal: each check of the campaigns has a mutant, a planted bug that it must catch. A campaign is a series of random
 // simulations of one protocol, or of the server. `npm run mutants:campaigns` shows that the bugs are caught.
 
+/** All mutants, as the files in verify/mutants describe them. */
 const entries = readEntries()
-/** Each says that a campaign, and optionally a certain check of it, catches a mutant. */
+/** One for each line `campaign: NAME, check: CHECK` of a mutant, which says what must catch it. The check is optional. */
 const expectations = entries.flatMap((entry) => entry.campaigns)
 
 /**
@@ -30,6 +31,7 @@ const scriptedOnly: Readonly<Record<string, string>> = {
   'a membership change leaves a working quorum': 'simulated-removal-trusts-old-reports',
 }
 
+/** The names of the checks that a campaign declares. */
 function checksOf(campaign: string): readonly string[] {
   if (campaign === 'server') return guarantees
 
@@ -42,10 +44,12 @@ function checksOf(campaign: string): readonly string[] {
 }
 
 function hasMutant(campaign: string, check: string): boolean {
-  if (entries.some(({ name }) => name === scriptedOnly[check])) return true
+  const hasScriptedMutant = entries.some(({ name }) => name === scriptedOnly[check])
+  if (hasScriptedMutant) return true
 
-  const isOwn = ownInvariants[campaign]?.some(({ name }) => name === check) === true
-  return expectations.some((expected) => expected.check === check && (!isOwn || expected.campaign === campaign))
+  const campaignsWithMutant = expectations.filter((line) => line.check === check).map((line) => line.campaign)
+  const isEnginesOwn = ownInvariants[campaign]?.some(({ name }) => name === check) === true
+  return isEnginesOwn ? campaignsWithMutant.includes(campaign) : campaignsWithMutant.length > 0
 }
 
 test.each(engineCampaigns)('each check of %s has a mutant with the line "campaign: NAME, check: CHECK"', (campaign) => {
@@ -63,5 +67,6 @@ test.each(engineCampaigns)('the mutants of %s name only checks that it declares'
 })
 
 test('a mutant can name the campaign of every protocol', () => {
+  // `introductions` has an entry for each protocol that `synod simulate` runs.
   expect(campaigns.toSorted()).toEqual([...introductions.keys(), 'server'].toSorted())
 })

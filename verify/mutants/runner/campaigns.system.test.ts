@@ -11,9 +11,10 @@ import { selectSearches } from './campaign-selection.ts'
 /** Any source file that every campaign loads. */
 const module = 'packages/synod/src/core/quorum.ts'
 const [firstLine = '', secondLine = ''] = readFileSync(module, 'utf8').split('\n')
+/** The fake campaigns only check whether there is a mutation, so its text does not matter. */
 const search: Search = { name: 'bug', campaign: 'raft', mutations: [{ module, old: 'a', new: 'b' }] }
 
-/** A campaign in which each seed takes one second, and these seeds fail. */
+/** A fake campaign in which each seed takes one second, and the given seeds violate the check `agreement`. */
 function campaignWith(failing: { withBug: readonly number[]; withoutBug: readonly number[] }): RunJob {
   return async ({ mutations, firstSeed, lastSeed = Infinity }, cpuSeconds) => {
     const seeds = mutations.length > 0 ? failing.withBug : failing.withoutBug
@@ -41,7 +42,7 @@ function searcherWith({
   return new Searcher(firstSeed, budgetSeconds, run)
 }
 
-describe('a search', () => {
+describe('a search in a fake campaign', () => {
   test('stops at the first seed that fails', async () => {
     const run = campaignWith({ withBug: [13, 14], withoutBug: [] })
     const searcher = searcherWith({ firstSeed: 11, budgetSeconds: 5, run })
@@ -52,6 +53,7 @@ describe('a search', () => {
   })
 
   test('reports a seed that also fails without the bug, and continues with the remaining time', async () => {
+    // Seed 2 says nothing about the bug. The seeds up to the real find, 1 to 6, take six seconds.
     const run = campaignWith({ withBug: [2, 6], withoutBug: [2] })
     const short = searcherWith({ firstSeed: 1, budgetSeconds: 5, run })
     const long = searcherWith({ firstSeed: 1, budgetSeconds: 6, run })
@@ -60,7 +62,9 @@ describe('a search', () => {
     expect(await long.search(search)).toMatchObject({ outcome: 'found', seed: 6 })
     expect(long.failingSeeds).toEqual(['raft --seed 2: agreement'])
   })
+})
 
+describe('a search in a real campaign', () => {
   test('does not count a module that cannot be loaded', async () => {
     const broken = { ...search, mutations: [{ module, old: firstLine, new: '{{' }] }
 
@@ -70,7 +74,8 @@ describe('a search', () => {
   })
 
   test('does not count a failure because the mutant uses an undefined name', async () => {
-    // The simulator reports the ReferenceError as a violation, which must not be taken for a find.
+    // This mutant refers to `renamed`, which does not exist, as if the source had changed since the mutant was written.
+    // The simulator reports the ReferenceError as a violation, which must not count as finding the bug.
     const old = 'this.faultInjector.schedule(fault)'
     const mutations = [
       { module: 'packages/synod/src/simulator/run.ts', old, new: 'this.reportingExceptions(() => renamed)' },
@@ -92,7 +97,8 @@ describe('a search', () => {
   })
 })
 
-// An empty `campaign` or `check` means that the flag was not given.
+// `selectSearches` turns the command's arguments into searches: here a patch, or a file of mutants. Its options are the
+// flags --campaign and --check, which are empty if they were not given.
 describe('the selection', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-campaigns-'))
   afterAll(() => rmSync(folder, { recursive: true }))
@@ -110,6 +116,7 @@ describe('the selection', () => {
 
     const searches = selectSearches([patch], { campaign: 'pbft', check: '' })
 
+    // A patch becomes one mutation that replaces the whole file.
     const mutation = { module, old: source, new: source.replace('\n', '\n// planted\n') }
     expect(searches).toEqual([{ name: 'bug', campaign: 'pbft', mutations: [mutation] }])
     expect(readFileSync(module, 'utf8')).toBe(source)
@@ -117,8 +124,18 @@ describe('the selection', () => {
   })
 
   test('makes one search for each campaign line in an extra file', () => {
-    const head = ['## bug', 'it is wrong', `module: ${module}`, 'campaign: raft', 'campaign: server, check: a, and b']
-    const file = fileWith('extra.txt', [...head, '--- old', firstLine, secondLine, '--- new'])
+    const file = fileWith('extra.txt', [
+      '## bug',
+      'it is wrong',
+      `module: ${module}`,
+      'campaign: raft',
+      // The name of a check may contain a comma.
+      'campaign: server, check: a, and b',
+      '--- old',
+      firstLine,
+      secondLine,
+      '--- new',
+    ])
 
     const searches = selectSearches([file], { campaign: '', check: '' })
 

@@ -8,8 +8,10 @@ import { fileFor } from './sample-mutant.ts'
 // A mutant is a planted bug: an entry in verify/mutants that replaces a piece of source text, and names the test that
 // must catch it. These tests find an entry that no longer fits the code, without the long run that applies them all.
 
-const mutants = readMutants()
+/** All entries. Each names a test or a campaign (a series of random simulations) that must catch it, or both. */
 const entries = readEntries()
+/** The entries that name a test. */
+const mutants = readMutants()
 
 describe('the mutants', () => {
   test('match their source text and their tests', () => {
@@ -41,10 +43,13 @@ describe('the mutants', () => {
   })
 
   test('are stale if a title was reworded, even a generated one', () => {
+    // An entry quotes a part of its test's title. That part may include the text that replaces a placeholder.
     const source = "test.each(engines)('%s elects a leader', run)"
-    const titles = ['a leader', 'raft elects', 'a primary', 'raft chooses a leader']
 
-    expect(titles.filter((title) => hasTitle(source, title))).toEqual(['a leader', 'raft elects'])
+    expect(hasTitle(source, 'a leader')).toBe(true)
+    expect(hasTitle(source, 'raft elects')).toBe(true)
+    expect(hasTitle(source, 'a primary')).toBe(false)
+    expect(hasTitle(source, 'raft chooses a leader')).toBe(false)
   })
 
   test('name a test or a campaign', () => {
@@ -52,7 +57,29 @@ describe('the mutants', () => {
   })
 })
 
+/** `upTo('A', 3)` is A1, A2 and A3. */
+function upTo(letter: string, last: number): string[] {
+  return Array.from({ length: last }, (_, i) => `${letter}${i + 1}`)
+}
+
+/** The pitfalls that verify/pitfalls.md must list, by subject. It may list more. */
+const requiredPitfalls = Object.values({
+  persistence: upTo('A', 13),
+  raft: upTo('B', 14),
+  paxos: upTo('C', 9),
+  reads: ['D1', 'D2', 'D3', 'D4', 'D7'],
+  membership: upTo('E', 10),
+  snapshots: upTo('F', 5),
+  clients: ['G2', 'G3', 'G5', 'G7', 'G9'],
+  pbft: upTo('I', 30).filter((number) => number !== 'I21'),
+  synchronousAgreement: upTo('J', 12),
+  randomizedConsensus: upTo('K', 9),
+  failureDetectors: upTo('L', 12),
+  httpAndGrpc: upTo('W', 10),
+}).flat()
+
 // A pitfall is a known bug of other systems. It has a number such as B6, which is part of its mutants' names.
+// `pitfallOf` returns that number for a mutant, or undefined if the mutant belongs to no pitfall.
 describe('verify/pitfalls.md', () => {
   const page = 'verify/pitfalls.md'
 
@@ -66,43 +93,19 @@ describe('verify/pitfalls.md', () => {
   })
 
   test('lists every pitfall, with a mutant or as impossible by design', () => {
-    const numbers = (letter: string, last: number): string[] =>
-      Array.from({ length: last }, (_, i) => `${letter}${i + 1}`)
-    const wanted = [
-      ...numbers('A', 13),
-      ...numbers('B', 14),
-      ...numbers('C', 9),
-      'D1',
-      'D2',
-      'D3',
-      'D4',
-      'D7',
-      ...numbers('E', 10),
-      ...numbers('F', 5),
-      'G2',
-      'G3',
-      'G5',
-      'G7',
-      'G9',
-      ...numbers('I', 30).filter((number) => number !== 'I21'),
-      ...numbers('J', 12),
-      ...numbers('K', 9),
-      ...numbers('L', 12),
-      ...numbers('W', 10),
-    ]
+    // An impossible pitfall is listed as `- [A4](link), text`. The line of a mutant has a colon in place of the comma.
+    const impossibleLines = readFileSync(page, 'utf8').matchAll(/^- \[([A-Z]\d+)\]\(\S+\), /gm)
+    const impossible = Array.from(impossibleLines, ([, number]) => number)
+    const listed = new Set([...mutants.map(pitfallOf), ...impossible])
 
-    // The line of an impossible pitfall has a comma after its link, where the line of a mutant has a colon.
-    const impossible = [...readFileSync(page, 'utf8').matchAll(/^- \[([A-Z]\d+)\]\(\S+\), /gm)].map(
-      ([, number]) => number,
-    )
-    const known = new Set([...mutants.map(pitfallOf), ...impossible])
-    expect(wanted.filter((number) => !known.has(number))).toEqual([])
+    expect(requiredPitfalls.filter((number) => !listed.has(number))).toEqual([])
   })
 
-  test.each(mutants.filter((pitfall) => pitfallOf(pitfall) !== undefined))(
+  test.each(mutants.filter((mutant) => pitfallOf(mutant) !== undefined))(
     '$name: a test is named after its number',
-    (pitfall) => {
-      const number = pitfallOf(pitfall) ?? ''
+    (mutant) => {
+      // A pitfall may have several mutants. It is enough if the test of one of them carries the number.
+      const number = pitfallOf(mutant) ?? ''
       const tests = mutants.filter((other) => pitfallOf(other) === number).map((other) => other.test)
 
       expect(tests.some((file) => isNamedAfter(file, number))).toBe(true)

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact'
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { messageOf, type Session } from '../session/session.ts'
 import type { Seek } from '../session/slices.ts'
+import { useAnimation } from './animation.ts'
 import type { Change, FreePlayProps } from './change.ts'
 import { FrontPage } from './front-page.tsx'
 import { Help } from './help.tsx'
@@ -9,11 +10,6 @@ import { listenForShortcuts } from './keys.ts'
 import { LessonPage } from './lesson-page.tsx'
 import { momentText } from './moment-text.ts'
 import { TopBar } from './top-bar.tsx'
-
-/** With reduced motion, a playing run jumps from one moment to the next at this interval, in milliseconds. */
-const jumpIntervalMs = 900
-/** One frame advances by at most this many milliseconds, so that a tab that was in the background does not jump. */
-const frameMaxMs = 50
 
 /**
  * The playground's root component. The session holds all state: `reading` is set while a lesson is open, and `player`
@@ -51,49 +47,6 @@ export function App({ session, isStarting }: { readonly session: Session; readon
 function useRedraw(): () => void {
   const [, setRedrawCount] = useState(0)
   return () => setRedrawCount((count) => count + 1)
-}
-
-/** On every frame, advances the lesson's animation or the playing run. If nothing moves, nothing is redrawn. */
-function useAnimation(session: Session, redraw: () => void): void {
-  useEffect(() => {
-    const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
-    let nextFrame = requestAnimationFrame(onFrame)
-    let lastAdvance = performance.now()
-
-    function onFrame(now: number): void {
-      nextFrame = requestAnimationFrame(onFrame)
-      const { player, seek } = session
-      const elapsed = now - lastAdvance
-
-      // `seek` is set while the simulator computes the run up to a requested moment. Only the progress bar moves then.
-      if (seek !== undefined) {
-        redraw()
-        return
-      }
-
-      const isBetweenJumps =
-        player?.isPlaying === true && reducedMotion.matches && elapsed < jumpIntervalMs / player.speed
-      if (isBetweenJumps) return
-
-      lastAdvance = now
-      advance(Math.min(frameMaxMs, elapsed))
-    }
-
-    function advance(milliseconds: number): void {
-      const { reading, player } = session
-      if (reading?.isMoving === true) {
-        reading.tick(milliseconds)
-        redraw()
-      } else if (player?.isPlaying === true) {
-        // `skip` jumps to the run's next moment, and `tick` moves on smoothly.
-        if (reducedMotion.matches) void player.skip().then(redraw)
-        else player.tick(milliseconds)
-        redraw()
-      }
-    }
-
-    return () => cancelAnimationFrame(nextFrame)
-  }, [session])
 }
 
 /** Shows free play once its code has been downloaded. A lesson does not need that code, so it is loaded on demand. */

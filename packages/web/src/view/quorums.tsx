@@ -55,28 +55,38 @@ export function QuorumKey({ groups }: { readonly groups: readonly Group[] }): JS
   )
 }
 
+/**
+ * An outline in a row is a box, so each group's members must be adjacent. The order is: only in the first group, in
+ * both, only in the second, in neither. For the groups {a, c} and {a, d} of the members a to d, that is c, a, d, b.
+ */
+function rowOrder(groups: readonly Group[], members: readonly NodeId[]): readonly NodeId[] {
+  const [first, second] = groups
+  const common = commonTo(groups)
+  const onlyFirst = first?.members.filter((id) => !common.includes(id)) ?? []
+
+  // The set keeps just the first occurrence of each member.
+  return [...new Set([...onlyFirst, ...common, ...(second?.members ?? []), ...members])]
+}
+
+/** The CSS `grid-column` of the outline around the members `inside`. Grid columns are numbered from 1. */
+function columnsOf(inside: readonly NodeId[], order: readonly NodeId[]): string {
+  const firstColumn = order.findIndex((id) => inside.includes(id)) + 1
+  return `${firstColumn} / span ${inside.length}`
+}
+
 /** For pictures without a ring: draws the members in one row of a CSS grid, and each outline across its members. */
 export function QuorumRows(props: PictureProps): JSX.Element | null {
   const { members, liars: byzantineMembers } = props.record
   const groups = groupsOf(props)
   if (groups.length === 0) return null
 
-  // An outline is a box, so its members must be adjacent. The order is: only in the first group, in both, only in the
-  // second, in neither. The set keeps just the first occurrence of each member.
   const common = commonTo(groups)
-  const onlyFirst = groups[0]?.members.filter((id) => !common.includes(id)) ?? []
-  const order = [...new Set([...onlyFirst, ...common, ...(groups[1]?.members ?? []), ...members])]
+  const order = rowOrder(groups, members)
 
   return (
     <div class="quorum-rows" style={{ '--columns': order.length }}>
       {groups.map(({ label, members: inside, hue }, i) => (
-        <b
-          class={`quorum-${i}`}
-          style={{
-            '--hue': hue,
-            gridColumn: `${order.findIndex((id) => inside.includes(id)) + 1} / span ${inside.length}`,
-          }}
-        >
+        <b class={`quorum-${i}`} style={{ '--hue': hue, gridColumn: columnsOf(inside, order) }}>
           {label}
           <span class="unseen">: {inside.join(', ')}</span>
         </b>

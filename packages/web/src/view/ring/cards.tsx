@@ -11,6 +11,7 @@
 import type { NodeId } from 'synod/internal/core'
 import type { PictureProps } from '../../pictures/picture.ts'
 import { lookAt, type Call } from '../../recording/recording.ts'
+import { cardCost } from './card-cost.ts'
 import { ClientHead, Pips, type Card } from './card-mark.tsx'
 import { decisionToTell, outcomeOf, shownCalls } from './client-calls.ts'
 import { dotsOf } from './messages.tsx'
@@ -51,7 +52,10 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
     // The empty first line leaves space for the head.
     const { width, height } = space.sizeOf(['', ...card.lines])
     const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
-    return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), messageBoxes) }
+    return {
+      ...card,
+      box: space.takeBest(seating.place(card.owner), size, cardCost(seating, card.owner), messageBoxes),
+    }
   }
   return [...tallyCards, ...clientCards].map(place)
 }

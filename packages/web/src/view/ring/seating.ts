@@ -1,20 +1,12 @@
 import type { NodeId } from 'synod/internal/core'
 import { isCut, sides } from '../../recording/faults.ts'
 import { centerOf, placeOf, type Ellipse, type Line, type Place } from '../ring-parts.tsx'
-import { between, crosses, distance, normal, shifted } from './geometry.ts'
+import { between, normal, shifted } from './geometry.ts'
 
 /** How far a wall reaches out of the ring. */
 const wallReach = 40
 /** How far the wall across a single cut link reaches to each side. */
 const barReach = 21
-
-// The costs of a place for a card, in `costNear`.
-const costBehindWall = 600
-const costNearerToOther = 80
-const costOnLeft = 8
-/** A place should be this far from where messages pass. Each unit that it falls short costs `costPerUnitInTraffic`. */
-const trafficClearance = 60
-const costPerUnitInTraffic = 3
 
 /**
  * The members' places on the playground's ring, and the walls that show where the network is cut.
@@ -103,39 +95,6 @@ export class Seating {
 
   get isPartitioned(): boolean {
     return this.sides.length > 1
-  }
-
-  /**
-   * Returns a function that rates a place for a member's card (a note beside the member). A lower cost is better. The
-   * worst place is behind a wall. It is also bad to be where messages pass, or nearer to another member.
-   */
-  costNear(id: NodeId): (place: Place) => number {
-    const ownerPlace = this.place(id)
-    const places = [...this.places.values()]
-    // A wall is not closed, so drop the pair that joins its last corner to its first.
-    const wallSegments = this.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
-    // Three points on the line between each two neighbors.
-    const rimPoints = neighbors(places).flatMap(([from, to]) =>
-      [0.3, 0.5, 0.7].map((share) => between(from, to, share)),
-    )
-
-    return (place) => {
-      const ownerDistance = distance(place, ownerPlace)
-      const isBehindWall = wallSegments.some((wall) => crosses(wall, [ownerPlace, place]))
-      const isNearerToOther = places.some((other) => distance(place, other) < ownerDistance)
-
-      // Messages pass along the rim of the ring and through its middle. Halving the distance from the center keeps
-      // cards twice as far from the center as from the rim.
-      const trafficDistance = rimPoints.reduce(
-        (least, point) => Math.min(least, distance(place, point)),
-        distance(place, this.center) / 2,
-      )
-      const trafficCost = costPerUnitInTraffic * Math.max(0, trafficClearance - trafficDistance)
-
-      // Slightly prefer the right half. Otherwise a card would jump between two equal places when its text changes.
-      const leftCost = place.x < this.center.x ? costOnLeft : 0
-      return leftCost + trafficCost + (isNearerToOther ? costNearerToOther : 0) + (isBehindWall ? costBehindWall : 0)
-    }
   }
 
   private sideOf(id: NodeId): readonly NodeId[] {
