@@ -1,7 +1,7 @@
 import { multiPaxosInvariants } from 'synod/internal/protocols/multi-paxos'
 import { raftInvariants } from 'synod/internal/protocols/raft'
 import { expect, test } from 'vitest'
-import { introductions } from '../../../packages/server/src/study/simulate/introductions.ts'
+import { introductions } from '../../../packages/server/src/study/simulate/reports/introductions.ts'
 import { protocolNamed } from '../../../packages/server/src/study/simulate/protocols.ts'
 import { guarantees } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
 import { campaigns, engineCampaigns, readEntries } from './mutant.ts'

@@ -43,7 +43,7 @@ function isWanted({ check, message }: NonNullable<Violation>): boolean {
 
 async function loadProtocol(): Promise<Play> {
   const { protocolNamed } = await import('../../../packages/server/src/study/simulate/protocols.ts')
-  const { planOf } = await import('../../../packages/server/src/study/simulate/scenario.ts')
+  const { planOf } = await import('../../../packages/server/src/study/simulate/files/scenario.ts')
   const protocol = protocolNamed(job.campaign)
   const isCheckEnabled = (name: string): boolean => job.check === undefined || name === job.check
 

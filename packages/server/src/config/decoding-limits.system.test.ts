@@ -6,7 +6,7 @@ import { grpcCodes } from '../../test/fixtures/grpc-codes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { startDefaults } from './start-settings.ts'
 import { decodeTxn } from './decoding-limits.ts'
-import { JsonReader } from '../http/json-text.ts'
+import { JsonReader } from '../http/json/json-text.ts'
 import { encode } from '../proto/codec.ts'
 import { rpcAt } from '../etcd/rpcs.ts'
 

@@ -5,9 +5,9 @@ import { outcomeTrailersOf } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import type { Method } from '../proto/interface.ts'
-import { joinedJson } from './joined-json.ts'
-import { JsonWriter } from './json-writer.ts'
-import { pieceBytes, readAsJson } from './proto-to-json.ts'
+import { joinedJson } from './json/joined-json.ts'
+import { JsonWriter } from './json/json-writer.ts'
+import { pieceBytes, readAsJson } from './json/proto-to-json.ts'
 import { statusOf } from './status.ts'
 
 /** Headers with this prefix carry gRPC metadata. */

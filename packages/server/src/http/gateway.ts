@@ -10,9 +10,9 @@ import { GatewayCall } from './gateway-call.ts'
 import { GatewayStream } from './gateway-stream.ts'
 import { gatewayRoutes, rpcAt } from '../etcd/rpcs.ts'
 import type { Method } from '../proto/interface.ts'
-import { JsonError } from './json-error.ts'
-import { JsonReader } from './json-text.ts'
-import { writeJson } from './json-to-proto.ts'
+import { JsonError } from './json/json-error.ts'
+import { JsonReader } from './json/json-text.ts'
+import { writeJson } from './json/json-to-proto.ts'
 import { statusOf } from './status.ts'
 
 /** gRPC status codes: those that the transport defines, and two more. */

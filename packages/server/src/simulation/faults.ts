@@ -3,7 +3,7 @@ import { between, pick } from 'synod/internal/simulator'
 import { compaction, replaceMember, restore } from './cluster-faults.ts'
 import { dropped, type Fault, type FaultKind, type FaultType } from './fault-types.ts'
 import { loseResponse } from './lost-response.ts'
-import { Socket } from './node/socket.ts'
+import { Socket } from './node/network/socket.ts'
 import type { Route } from './os/network.ts'
 
 // How the faults of processes, links, clocks and disks are carried out. The table `faultKinds` has an implementation

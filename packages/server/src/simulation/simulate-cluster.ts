@@ -1,7 +1,7 @@
 import timerPromises, { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'synod/internal/core'
 import { loadReplicate } from 'synod/internal/replicate'
-import { prepareFetch } from './node/fetch.ts'
+import { prepareFetch } from './node/network/fetch.ts'
 import { intercept, interceptSavedFunctions } from './node/interception.ts'
 import { checkSimulateOptions, randomFaultTypes, setupOf } from './options.ts'
 import type { SimulateClusterOptions } from './options.ts'

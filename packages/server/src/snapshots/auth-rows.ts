@@ -2,9 +2,9 @@ import { Users } from 'synod/internal/store'
 import type { Role, User } from 'synod/internal/store'
 import { decode, encode } from '../proto/codec.ts'
 import { WireError } from 'synod/internal/wire'
-import type { Row } from './bbolt-format.ts'
-import type { BboltFile } from './bbolt-reader.ts'
-import type { Bucket } from './bbolt-writer.ts'
+import type { Row } from './bbolt/bbolt-format.ts'
+import type { BboltFile } from './bbolt/bbolt-reader.ts'
+import type { Bucket } from './bbolt/bbolt-writer.ts'
 
 // Converts users and roles to and from an etcd database, for backups and restores. The database consists of named
 // buckets, each with rows of a key and a value. These three follow server/storage/schema of etcd 3.5 and 3.6:

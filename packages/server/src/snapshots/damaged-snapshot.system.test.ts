@@ -10,8 +10,8 @@ import {
   savedRevision,
 } from '../../test/fixtures/snapshots/snapshot-files.ts'
 import { encode } from '../proto/codec.ts'
-import type { Row } from './bbolt-format.ts'
-import { pageBytes } from './bbolt-pages.ts'
+import type { Row } from './bbolt/bbolt-format.ts'
+import { pageBytes } from './bbolt/bbolt-pages.ts'
 import { leaseRow } from './etcd-rows.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 

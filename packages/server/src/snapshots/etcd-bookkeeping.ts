@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { isInstance } from 'synod/internal/core'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import { bucketNames } from './etcd-rows.ts'
 import { SnapshotUnusable, withReadErrors } from './snapshot-unusable.ts'
 

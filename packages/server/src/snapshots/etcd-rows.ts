@@ -1,7 +1,7 @@
 import type { KeyValue } from 'synod/internal/store'
 import { readKeyValueFields, ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
 import { decode, write } from '../proto/codec.ts'
-import type { Row } from './bbolt-format.ts'
+import type { Row } from './bbolt/bbolt-format.ts'
 
 // Encodes and decodes the rows that hold keys and leases in an etcd database, for backups and restores. The database
 // consists of named buckets, which follow server/storage/mvcc and server/lease of etcd 3.5 and 3.6:

@@ -4,7 +4,7 @@ import { isInstance, printable } from 'synod/internal/core'
 import { ProtoReader, WireError } from 'synod/internal/wire'
 import { messageOf } from '../base/exit.ts'
 import { decode } from '../proto/codec.ts'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import type { EtcdFiles } from './etcd-directory.ts'
 import { readWal } from './etcd-wal.ts'
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Store } from 'synod/internal/store'
 import { folderWith } from '../../test/fixtures/etcd-files.ts'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import { importedSize } from './imported-size.ts'
 import { writeSnapshot } from './write-snapshot.ts'
 

@@ -1,5 +1,5 @@
 import { changeOverhead } from 'synod/internal/store'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import { bucketNames, readChange } from './etcd-rows.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 

@@ -11,8 +11,8 @@ import {
   restoreFrom,
   snapshotFileOf,
 } from '../../test/fixtures/snapshots/snapshot-files.ts'
-import { headOffsets, pageKinds } from './bbolt-format.ts'
-import { pageBytes } from './bbolt-pages.ts'
+import { headOffsets, pageKinds } from './bbolt/bbolt-format.ts'
+import { pageBytes } from './bbolt/bbolt-pages.ts'
 import { revisionKey } from './etcd-rows.ts'
 import { StoreDatabase } from './store-database.ts'
 

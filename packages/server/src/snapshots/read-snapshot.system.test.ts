@@ -13,7 +13,7 @@ import {
   snapshotFileOf,
 } from '../../test/fixtures/snapshots/snapshot-files.ts'
 import { isPasswordHash } from '../users/bcrypt-hash.ts'
-import type { Row } from './bbolt-format.ts'
+import type { Row } from './bbolt/bbolt-format.ts'
 import { revisionKey } from './etcd-rows.ts'
 import type { ReadSnapshot } from './read-snapshot.ts'
 

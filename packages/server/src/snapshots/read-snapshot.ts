@@ -4,7 +4,7 @@ import { Malformed } from 'synod/internal/core'
 import { nativeChecksum } from 'synod/internal/runtime'
 import { ReplicatedStore } from 'synod/internal/store'
 import { messageOf } from '../base/exit.ts'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 import { StateReader, type RevisionOptions } from './state-reader.ts'
 

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { random, seeded } from 'synod/internal/core'
 import { putOf, Store } from 'synod/internal/store'
 import { temporaryFolder } from '../../test/fixtures/processes.ts'
-import { BboltFile } from './bbolt-reader.ts'
+import { BboltFile } from './bbolt/bbolt-reader.ts'
 import { canUse } from '../../../../scripts/programs.ts'
 import {
   bytes,

@@ -1,7 +1,7 @@
 import { nativeChecksum } from 'synod/internal/runtime'
 import type { ReplicatedStore } from 'synod/internal/store'
 import { readAuthBuckets } from './auth-rows.ts'
-import type { BboltFile } from './bbolt-reader.ts'
+import type { BboltFile } from './bbolt/bbolt-reader.ts'
 import { decideFates, fates, type Compaction } from './change-fates.ts'
 import { bucketNames, compactionRows, deletionsKeptRows, readChange, readLease, readRevision } from './etcd-rows.ts'
 import type { ChangeRow } from './etcd-rows.ts'

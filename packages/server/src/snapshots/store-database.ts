@@ -1,10 +1,10 @@
 import { present } from 'synod/internal/core'
 import type { SnapshotSource } from 'synod/internal/core'
 import type { LeaseReader, Store } from 'synod/internal/store'
-import type { Row } from './bbolt-format.ts'
+import type { Row } from './bbolt/bbolt-format.ts'
 import { authBuckets } from './auth-rows.ts'
-import type { SizedRow } from './bbolt-pages.ts'
-import { BboltWriter } from './bbolt-writer.ts'
+import type { SizedRow } from './bbolt/bbolt-pages.ts'
+import { BboltWriter } from './bbolt/bbolt-writer.ts'
 import {
   bucketNames,
   compactionRows,

@@ -1,6 +1,6 @@
 import { assert } from 'synod/internal/core'
 import type { Store } from 'synod/internal/store'
-import type { SizedRow } from './bbolt-pages.ts'
+import type { SizedRow } from './bbolt/bbolt-pages.ts'
 import { tombstoneMark, revisionBytes, writeRevision } from './etcd-rows.ts'
 
 /** The tag, which is the first byte, of each field of the protobuf message mvccpb.KeyValue. */

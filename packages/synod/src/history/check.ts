@@ -5,9 +5,9 @@ import type { History } from './history.ts'
 import { LimitReached, Meter } from './limits.ts'
 import type { Exhausted, Limits } from './limits.ts'
 import type { Model } from './model.ts'
-import { arrange } from './problem.ts'
-import { Search } from './search.ts'
-import type { SearchResult } from './search.ts'
+import { arrange } from './checking/problem.ts'
+import { Search } from './checking/search.ts'
+import type { SearchResult } from './checking/search.ts'
 
 /** The result of a check, and its cost. */
 export type Verdict<Operation = unknown, Result = unknown> = Cost &

@@ -2,8 +2,8 @@ import type { Call } from './call.ts'
 import type { Drawing, DrawnCall, Partial } from './drawing.ts'
 import { LimitReached, type Meter } from './limits.ts'
 import type { Model } from './model.ts'
-import { arrange } from './problem.ts'
-import { Search } from './search.ts'
+import { arrange } from './checking/problem.ts'
+import { Search } from './checking/search.ts'
 
 // Builds the data for a history's timeline. Besides the calls, it has _partial linearizations_: for each call, the
 // longest legal order of calls that was found to contain it.

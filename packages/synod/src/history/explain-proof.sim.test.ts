@@ -5,8 +5,8 @@ import { explainViolation } from '../../test/fixtures/history/explain-violation.
 import { check, modelOf, parseHistory, Recorder } from './index.ts'
 import type { Call, History, Model, RegisterOperation, RegisterResult, StoreOperation, StoreResult } from './index.ts'
 import { Meter } from './limits.ts'
-import { arrange } from './problem.ts'
-import { Search } from './search.ts'
+import { arrange } from './checking/problem.ts'
+import { Search } from './checking/search.ts'
 
 // The explanation of a non-linearizable history has a _proof_: a minimal set of calls that have no valid order,
 // whatever became of the other calls. The _blocked_ call is the first whose response no order explains.

@@ -2,7 +2,7 @@ import { observer } from './calls.ts'
 import type { HistoryEvent } from './history.ts'
 import { MalformedHistory } from './history.ts'
 import type { Model } from './model.ts'
-import { PartChecker, type IncrementalVerdict, type PartEvent } from './part-checker.ts'
+import { PartChecker, type IncrementalVerdict, type PartEvent } from './checking/part-checker.ts'
 
 /** The default limit on the number of possible orders (configurations) after one response. */
 const configurationsMax = 20_000

@@ -1,8 +1,8 @@
 import type { Call } from './call.ts'
 import { LimitReached, type Meter } from './limits.ts'
 import type { Model } from './model.ts'
-import { arrange } from './problem.ts'
-import { Search } from './search.ts'
+import { arrange } from './checking/problem.ts'
+import { Search } from './checking/search.ts'
 import type { Start } from './window-starts.ts'
 
 // Reduces a non-linearizable set of calls by trial: leave out some calls, and search again. If there is still no

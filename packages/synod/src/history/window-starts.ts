@@ -1,6 +1,6 @@
 import type { Call } from './call.ts'
-import { PartChecker } from './part-checker.ts'
-import type { PartEvent } from './part-checker.ts'
+import { PartChecker } from './checking/part-checker.ts'
+import type { PartEvent } from './checking/part-checker.ts'
 import type { Model } from './model.ts'
 
 // Finds where the explanation of a violation can begin. The explanation shows a short _window_ of calls that ends with

@@ -14,7 +14,7 @@
 import type { Index } from '../core/index.ts'
 import type { CommandContext } from './command-context.ts'
 import type { Place } from './guard.ts'
-import { handlersOf } from './handlers.ts'
+import { handlersOf } from './declared/handlers.ts'
 import { usualCommandRules, type CommandRules } from './log/levels.ts'
 import type { CommandOperation, Requested } from './log/operations.ts'
 import type { Outcome, Thrown } from './outcome.ts'

@@ -1,6 +1,6 @@
 import { crc32, encodeUtf8 } from '../core/index.ts'
 import type { Head } from './log/head.ts'
-import { plainKind, storageMachineOf, type AnyMachine } from './plain-machine.ts'
+import { plainKind, storageMachineOf, type AnyMachine } from './plain/plain-machine.ts'
 import { StorageFailure, type StorageMachine } from './storage.ts'
 
 /** A checksum of the source of each version of a machine. */

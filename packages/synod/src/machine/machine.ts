@@ -1,4 +1,4 @@
-import type { CheckedResult } from './checked-result.ts'
+import type { CheckedResult } from './declared/checked-result.ts'
 
 /**
  * A state machine for `replicate`. All members apply the same commands in the same order, so `initial` and `apply` must

@@ -41,7 +41,7 @@ import { readEntry } from './log/codec.ts'
 import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
 import { OwnDigests } from './digests/own-digests.ts'
-import { handlersOf } from './handlers.ts'
+import { handlersOf } from './declared/handlers.ts'
 import {
   alreadyAppliedError,
   failAll,

@@ -10,7 +10,7 @@
  */
 import type { NodeId } from '../core/index.ts'
 import type { Outcome } from './outcome.ts'
-import { isShortPlain } from './plain-value.ts'
+import { isShortPlain } from './plain/plain-value.ts'
 import { isShortValue } from './values.ts'
 
 interface Session {

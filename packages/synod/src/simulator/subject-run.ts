@@ -1,5 +1,5 @@
 import type { Invariant, Milliseconds, NodeId, Ports } from '../core/index.ts'
-import type { Service } from './service.ts'
+import type { Service } from './phases/service.ts'
 import type { StrikeTarget } from './strikes/strike-target.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { jsonCommand } from './json-codec.ts'
+import { jsonCommand } from './described/json-codec.ts'
 import { logText, valueText } from './value-text.ts'
 
 // Checks how timelines format the messages, records and states of a protocol. Each row has a value and its text.

@@ -1,6 +1,6 @@
 import { isError, isInstance } from '../core/index.ts'
 import type { Command } from '../core/index.ts'
-import { jsonOf } from './json-codec.ts'
+import { jsonOf } from './described/json-codec.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 

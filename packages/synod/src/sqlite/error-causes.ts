@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { Medium } from './medium.ts'
 import { codeOf, isCorruption, isLocalError } from './node-sqlite.ts'
-import type { Role } from './sql-rules.ts'
+import type { Role } from './statements/sql-rules.ts'
 
 // SQLite's result codes SQLITE_FULL and SQLITE_CORRUPT_INDEX.
 const fullCode = 13

@@ -1,5 +1,5 @@
 import { Malformed, type SnapshotSink } from '../core/index.ts'
-import type { IncomingFile } from './incoming-file.ts'
+import type { IncomingFile } from './files/incoming-file.ts'
 import type { Edit } from './medium.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
 

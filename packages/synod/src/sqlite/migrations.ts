@@ -9,9 +9,9 @@ import { isError } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 import { emptyBookmark, writeBookmark } from './bookmark.ts'
 import { Connection } from './connection.ts'
-import type { Inputs } from './functions.ts'
+import type { Inputs } from './statements/functions.ts'
 import { openDatabase } from './node-sqlite.ts'
-import { tokensOf, withoutByteOrderMark } from './sql-tokens.ts'
+import { tokensOf, withoutByteOrderMark } from './statements/sql-tokens.ts'
 
 /** Returns a hash of a migration's tokens, so that editing its comments or white space does not change the result. */
 export function fingerprintOf(migration: string): number {

@@ -10,7 +10,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { ReadonlyDatabase } from './database.ts'
-import { tokensOf } from './sql-tokens.ts'
+import { tokensOf } from './statements/sql-tokens.ts'
 
 /** Maps each pending column, as `table.column` in lower case, to its default as an SQL expression. */
 export type PendingColumns = ReadonlyMap<string, string>

@@ -18,10 +18,10 @@
 import { isPlainObject } from '../core/index.ts'
 import { decodeValue, encodeValue, forEachWrite, type Writes } from '../machine/index.ts'
 import type { Database, SqlParameters } from './database.ts'
-import { isSqlValue } from './parameters.ts'
-import type { Bound, Method } from './prepare.ts'
-import type { Inputs } from './functions.ts'
-import { mayWrite } from './sql-rules.ts'
+import { isSqlValue } from './statements/parameters.ts'
+import type { Bound, Method } from './statements/prepare.ts'
+import type { Inputs } from './statements/functions.ts'
+import { mayWrite } from './statements/sql-rules.ts'
 
 /**
  * The beginning of a nested transaction, or its end, at which it is kept or undone. Even an undone transaction is

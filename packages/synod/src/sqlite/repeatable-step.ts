@@ -1,5 +1,5 @@
 import { assert, present } from '../core/index.ts'
-import type { Inputs } from './functions.ts'
+import type { Inputs } from './statements/functions.ts'
 import { redoBytesMax } from './redo-log.ts'
 
 /** The memory that is needed to keep one random number. */

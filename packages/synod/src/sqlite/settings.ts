@@ -9,7 +9,7 @@
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
-import type { SpecialTables } from './sql-rules.ts'
+import type { SpecialTables } from './statements/sql-rules.ts'
 
 /**
  * Whether a table stores such settings. Statistics are in `sqlite_stat1` and its siblings. A full-text table `notes`

@@ -3,7 +3,7 @@ import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn, Exec
 import type { HandlersFor, InputSchemas, MachineApi, None } from '../machine/index.ts'
 import type { CommandContext, StorageMachine, Synchronous } from '../machine/index.ts'
 import type { Database, ReadonlyDatabase } from './database.ts'
-import { libraryName } from './dialect.ts'
+import { libraryName } from './statements/dialect.ts'
 import { fingerprintOf } from './migrations.ts'
 import { nodeSqlite } from './node-sqlite.ts'
 import type { Definition } from './definitions.ts'

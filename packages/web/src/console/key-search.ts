@@ -1,6 +1,6 @@
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
-import { firstKey, keyAfter, type Listing, type Row } from './listing.ts'
+import { firstKey, keyAfter, type Listing, type Row } from './keys/listing.ts'
 
 // Searches the names of keys for the console.
 

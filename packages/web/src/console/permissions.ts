@@ -3,7 +3,7 @@
 
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, type Base64 } from './bytes.ts'
-import type { Row } from './listing.ts'
+import type { Row } from './keys/listing.ts'
 
 /**
  * A role's permission for one key, or for the keys from `key` up to `range_end`. An end of `\0` means no upper bound.

@@ -2,7 +2,7 @@ import { ownSubjects } from 'synod/internal/lab'
 import { ArtefactUnreadable, readArtefact, valueText, type Artefact, type Plan } from 'synod/internal/simulator'
 import { quoted } from '../../base/shell.ts'
 import { UsageError } from '../../base/exit.ts'
-import { checkPlan } from '../simulate/plan-shape.ts'
+import { checkPlan } from '../simulate/files/plan-shape.ts'
 import { checkTape } from './tape-format.ts'
 
 // Validates a replay file from the simulator before the playground shows it. The page imports this module too, so that

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { introductions } from '../simulate/introductions.ts'
+import { introductions } from '../simulate/reports/introductions.ts'
 import { findLesson, type ListedLesson } from './find-lesson.ts'
 
 // `synod play NAME` opens the lesson of that name, or else the first lesson of the chapter or protocol of that name.

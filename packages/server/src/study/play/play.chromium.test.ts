@@ -12,7 +12,7 @@ import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/varia
 import { runHere, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
 import { checksOf } from '../exercise/checks.ts'
 import { raft } from '../exercise/raft/stages.ts'
-import { writeArtefactFile } from '../simulate/artefact-file.ts'
+import { writeArtefactFile } from '../simulate/files/artefact-file.ts'
 import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 
 // Opens the page that `synod play` serves in a real browser, under its content security policy. The URL's fragment

@@ -1,7 +1,7 @@
 import type { NodeId } from 'synod/internal/core'
 import type { Plan, Violation } from 'synod/internal/simulator'
 import * as v from 'valibot'
-import { list, number, object, oneOf, parse, type Shape } from '../simulate/json-shape.ts'
+import { list, number, object, oneOf, parse, type Shape } from '../simulate/files/json-shape.ts'
 
 /**
  * The recording of a run of a user's own protocol, called a tape in the code. It is the `recording` field of the replay

@@ -2,7 +2,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { hourLongRun } from '../../../test/fixtures/study/made-up-run.ts'
 import { campaign, type Runner } from './campaign.ts'
-import { Coverage } from './coverage.ts'
+import { Coverage } from './reports/coverage.ts'
 import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 

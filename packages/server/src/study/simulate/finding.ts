@@ -1,7 +1,7 @@
 import { counted } from 'synod/internal/simulator'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
 import { CommandError } from '../../base/exit.ts'
-import { writeArtefactFile } from './artefact-file.ts'
+import { writeArtefactFile } from './files/artefact-file.ts'
 import type { Finding } from './campaign.ts'
 import type { Interruption } from '../../terminal/interruption.ts'
 import type { ProgressLine } from '../../terminal/progress-line.ts'

@@ -1,5 +1,5 @@
 import type { SeedRange } from './campaign.ts'
-import { introductions } from './introductions.ts'
+import { introductions } from './reports/introductions.ts'
 import type { SimulateOptions } from './settings.ts'
 
 /** The number of seeds that `synod simulate` normally runs if no flag says otherwise. */

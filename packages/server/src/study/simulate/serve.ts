@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
 import type { Protocol } from './protocols.ts'
 import type { TimelineEntry } from './timeline-recording.ts'
-import { planOf } from './scenario.ts'
+import { planOf } from './files/scenario.ts'
 import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
 
 /** The main function of a worker thread of `synod simulate`. It executes the parent thread's tasks, one at a time. */

@@ -1,6 +1,6 @@
 import type { Outcome, Plan, Violation } from 'synod/internal/simulator'
 import type { TimelineEntry } from './timeline-recording.ts'
-import type { Scenario } from './scenario.ts'
+import type { Scenario } from './files/scenario.ts'
 
 // The messages between the main thread of `synod simulate` (thread.ts) and its worker threads (serve.ts).
 

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import { Interruption } from '../../terminal/interruption.ts'
 import type { SeedRange } from './campaign.ts'
 import type { Protocol } from './protocols.ts'
-import type { Scenario } from './scenario.ts'
+import type { Scenario } from './files/scenario.ts'
 import type { SimulateOptions } from './settings.ts'
 import { Thread } from './thread.ts'
 

@@ -22,7 +22,7 @@ export { /** @deprecated Use `simulate`. */ beginRun } from '../../simulator/run
 export { /** @deprecated Use `simulate`. */ type Run } from '../../simulator/run.ts'
 export { /** @deprecated Use `simulate`. */ type RunObserver } from '../../simulator/run.ts'
 export { /** @deprecated Use `SimulatedNode`. */ type SimulatedNode as Inhabitant } from '../../simulator/simulated-node.ts'
-export { /** @deprecated Internal, with no public replacement. */ type SimulatedParticipant as Participant } from '../../simulator/simulated-participant.ts'
+export { /** @deprecated Internal, with no public replacement. */ type SimulatedParticipant as Participant } from '../../simulator/described/simulated-participant.ts'
 export { /** @deprecated Use `AdministrationContext`. */ type AdministrationContext as AroundErrands } from '../../simulator/subject.ts'
 export { /** @deprecated Use `SubjectRun`. */ type SubjectRun as Play } from '../../simulator/subject-run.ts'
 export { /** @deprecated Use `RunContext`. */ type RunContext as Stage } from '../../simulator/subject.ts'

@@ -22,8 +22,8 @@ export class Frontier {
   /** Assigns an index to each state that was found, in the order of discovery. */
   readonly known: Fingerprints
   /** For each state, the index of the state from which it was first reached, or -1 for an initial state. */
-  readonly parents = new Numbers()
-  readonly pending = new Pending()
+  readonly parents: Numbers = new Numbers()
+  readonly pending: Pending = new Pending()
   /** The state that was taken last. */
   state: Int32Array
   /** The number of states generated, including duplicates. */

@@ -7,12 +7,12 @@
  *
  * @module
  */
-import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn, MachineApi } from '../api-types.ts'
-import type { Declarations, ExecutionOption, HandlersFor, InputSchemas, None } from '../handler-types.ts'
-import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
+import type { AnswerIn, ApiOf, CommandIn, Declares, EffectIn, MachineApi } from '../declared/api-types.ts'
+import type { Declarations, ExecutionOption, HandlersFor, InputSchemas, None } from '../declared/handler-types.ts'
+import { declarationFields, Handlers, type GivenDeclarations } from '../declared/handlers.ts'
 import type { Machine } from '../machine.ts'
 import type { AnswerOf, EffectOf } from '../reply.ts'
-import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain-machine.ts'
+import { migrationText, PlainMachine, sourceText, storageMachineOf } from '../plain/plain-machine.ts'
 import type { CommandContext } from '../command-context.ts'
 import type { StorageMachine } from '../storage.ts'
 import type { Synchronous } from '../state-checks.ts'

@@ -1,5 +1,5 @@
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
-import type { PlainStorage } from '../plain-storage.ts'
+import type { PlainStorage } from '../plain/plain-storage.ts'
 import type { RecordingStorage, WriteRecorder } from '../runs/write-recorder.ts'
 import type { CommandContext } from '../command-context.ts'
 import type { DigestSource, Storage } from '../storage.ts'

@@ -1,5 +1,5 @@
-import type { Handlers } from '../handlers.ts'
-import type { PlainMachine } from '../plain-machine.ts'
+import type { Handlers } from '../declared/handlers.ts'
+import type { PlainMachine } from '../plain/plain-machine.ts'
 import type { Storage, StorageMachine, StorageOptions } from '../storage.ts'
 import { ConvertingStorage } from './converting-storage.ts'
 import { TableStorage, type TablesDefinition } from './table-storage.ts'

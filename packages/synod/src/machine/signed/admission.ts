@@ -1,7 +1,7 @@
 import { Rejected } from '../../core/index.ts'
-import type { Handler } from '../handler-table.ts'
-import { declaredHandler, type Handlers } from '../handlers.ts'
-import { beginValidation, isThenable } from '../validation.ts'
+import type { Handler } from '../declared/handler-table.ts'
+import { declaredHandler, type Handlers } from '../declared/handlers.ts'
+import { beginValidation, isThenable } from '../declared/validation.ts'
 import { asThrowable } from './outcomes.ts'
 
 export interface AdmittedCall {

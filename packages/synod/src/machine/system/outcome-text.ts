@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { isShortPlain } from '../plain-value.ts'
+import { isShortPlain } from '../plain/plain-value.ts'
 import type { Outcome } from '../outcome.ts'
 import { writtenAnswerMax } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'

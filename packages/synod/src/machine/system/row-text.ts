@@ -15,7 +15,7 @@ export interface TimedRow {
 const tabCode = 0x09
 const zeroCode = 0x30
 /** Any number of lines, each with a time, a quoted name and two values. */
-export const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
+export const validRows: RegExp = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
 
 export function rowIn(text: string, start: number): TimedRow {
   const [time, name = '', value = '', unchecked = ''] = text.slice(start, endOf(text, start) - 1).split('\t')

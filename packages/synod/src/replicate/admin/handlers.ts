@@ -1,5 +1,5 @@
 import { isError, isInstance, Rejected } from '../../core/index.ts'
-import type { AdminHandlers } from '../clients/service.ts'
+import type { AdminHandlers } from '../clients/serving/service.ts'
 import type { Replica } from '../replica.ts'
 import type { Replicated } from '../replicated.ts'
 import { clusterStatus } from './cluster-status.ts'

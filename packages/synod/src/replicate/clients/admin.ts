@@ -2,10 +2,10 @@ import { Rejected } from '../../core/index.ts'
 import { silent } from '../../runtime/guarded-logger.ts'
 import type { MemberTls } from '../../runtime/member-tls.ts'
 import { closable } from '../streams/closable.ts'
-import { clientCredentials } from './dial.ts'
-import { Link } from './link.ts'
+import { clientCredentials } from './calling/dial.ts'
+import { Link } from './calling/link.ts'
 import { writeValue, type MemberStatus } from './messages.ts'
-import { stream } from './stream.ts'
+import { stream } from './calling/stream.ts'
 
 /** An administrator's connection to one member. Calls are not retried, and throw `Rejected` or `Unknown`. */
 export interface AdminConnection {

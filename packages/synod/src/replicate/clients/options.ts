@@ -1,7 +1,7 @@
 import { aBoolean, aString, checkOptions, type Rules } from '../../core/index.ts'
 import type { Address } from '../../member/index.ts'
 import { isLoopback, type AddressOptions } from '../../runtime/member-addresses.ts'
-import { checkAddress } from './dial.ts'
+import { checkAddress } from './calling/dial.ts'
 
 /** Where a member serves clients. If the member has `tls`, each client needs a certificate from the same CA. */
 export interface ClientsOptions {

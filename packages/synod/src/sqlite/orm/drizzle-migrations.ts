@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readMigrationFiles, type MigrationMeta } from 'drizzle-orm/migrator'
 import { systemFailure } from '../../runtime/index.ts'
-import { tokensOf } from '../sql-tokens.ts'
+import { tokensOf } from '../statements/sql-tokens.ts'
 
 /**
  * Reads the folder that `drizzle-kit generate` writes, and returns the `migrations` for `sqlite`. A file that was

@@ -11,7 +11,7 @@ import {
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { ClientCall } from '../../machine/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
-import { finalFailure, type Call } from '../../replicate/clients/call.ts'
+import { finalFailure, type Call } from '../../replicate/clients/calling/call.ts'
 import { isFailure, isTransient } from '../../replicate/clients/failures.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 

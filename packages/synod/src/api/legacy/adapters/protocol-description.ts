@@ -9,7 +9,7 @@
 import type { NodeId, Protocol, Signs, WithLater } from '../../../core/index.ts'
 import type * as participant from '../../../participant/index.ts'
 import type { Json } from '../../../simulator/index.ts'
-import type * as current from '../../../simulator/protocol-description.ts'
+import type * as current from '../../../simulator/described/protocol-description.ts'
 
 export interface Responds extends WithLater<participant.Responds, 'respond'> {}
 

@@ -1,4 +1,4 @@
-import type { Link, LinkEnd } from '../link.ts'
+import type { Link, LinkEnd } from '../calling/link.ts'
 
 // What a PBFT client's `Panel` remembers about the connection to one member: why it last failed, when to connect again,
 // and how long the member may stay silent.

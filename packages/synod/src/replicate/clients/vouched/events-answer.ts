@@ -2,7 +2,7 @@ import { Rejected } from '../../../core/index.ts'
 import { outcomeText, thrownOf } from '../../../machine/index.ts'
 import { asThrowable, type LoggedEvent } from '../../../machine/index.ts'
 import type { Replica } from '../../replica.ts'
-import { cancelled } from '../share.ts'
+import { cancelled } from '../serving/share.ts'
 import { eventsFields, readEventsQuestion } from './questions.ts'
 
 // A PBFT client that trusts no single member asks each member for the events after a position. This file collects one

@@ -6,9 +6,9 @@
 
 import { Rejected, type Failure } from '../../../core/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
-import { parseAddress } from '../dial.ts'
-import { Link } from '../link.ts'
-import type { RouterOptions } from '../router.ts'
+import { parseAddress } from '../calling/dial.ts'
+import { Link } from '../calling/link.ts'
+import type { RouterOptions } from '../calling/router.ts'
 import { newEndpoint, problemText, recordEndedConnection, toleratedSilenceMs, type Endpoint } from './endpoint.ts'
 import type { Overview } from './overview.ts'
 import { readAnswer, type Answer, type Question } from './statements.ts'

@@ -1,7 +1,7 @@
 import { Rejected, Unknown, type Failure } from '../../../core/index.ts'
 import { rejectionOfCall } from '../../../machine/signed/outcomes.ts'
 import { parseOutcome } from '../../../machine/system/outcome-text.ts'
-import type { Call } from '../call.ts'
+import type { Call } from '../calling/call.ts'
 
 /**
  * A command or a query of a client that trusts no single member, until its caller has a response. Up to f members may

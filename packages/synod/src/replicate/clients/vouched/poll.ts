@@ -1,5 +1,5 @@
 import { missingOutcome } from '../../../machine/signed/outcomes.ts'
-import type { Link } from '../link.ts'
+import type { Link } from '../calling/link.ts'
 import type { Panel } from './panel.ts'
 import type { Question } from './statements.ts'
 import { agreedIn, tally, answersNeededFrom } from './tally.ts'

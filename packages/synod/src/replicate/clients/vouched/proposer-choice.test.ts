@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Rejected } from '../../../core/index.ts'
-import type { Link } from '../link.ts'
+import type { Link } from '../calling/link.ts'
 import type { Asker, Panel } from './panel.ts'
 import { Poll } from './poll.ts'
 import { ProposerChoice } from './proposer-choice.ts'

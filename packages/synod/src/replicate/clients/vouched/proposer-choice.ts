@@ -1,4 +1,4 @@
-import type { Link } from '../link.ts'
+import type { Link } from '../calling/link.ts'
 import { answersNeededFrom, type Voters } from './tally.ts'
 
 /**

@@ -1,0 +1,55 @@
+import { Rejected, type Failure } from '../../../core/index.ts'
+import type { Call } from './call.ts'
+import type { Link } from './link.ts'
+import type { Router } from './router.ts'
+
+// When a client stops repeating a call, and the errors that it then reports. Each sending of a call is an attempt.
+
+/**
+ * An attempt is _overdue_ if its member has fallen silent after receiving it. The call is then repeated at another
+ * member. But the call itself may be what blocks the members, and it must not block them all. So a call with this many
+ * overdue attempts is not repeated, and waits for a response to one of them.
+ */
+export const overdueMax = 2
+/** A call may also be what crashes the members, so it fails once it has lost this many connections. */
+export const lossesMax = 5
+
+export function clientClosed(): Rejected {
+  return new Rejected('the client was closed', { code: 'stopping' })
+}
+
+/** Returns the most specific explanation for why a call has not finished within `timeout` milliseconds. */
+export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: number, router: Router): Rejected {
+  const prefix = `timed out after ${timeout} ms`
+  if (overdue.length >= overdueMax) {
+    const members = overdue.map((attempt) => attempt.link.status.member).join(' and ')
+    const reason = `members ${members} stopped responding after they were sent this call, which may be blocking them`
+    return new Rejected(`${prefix}: ${reason}`, { code: 'unreachable' })
+  }
+
+  const knownCause = router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
+  if (knownCause !== undefined) return new Rejected(`${prefix}: ${knownCause.message}`, knownCause.detail)
+
+  // Without an attempt, the call has never left its queue.
+  const awaitedLink = link ?? overdue[0]?.link
+  if (awaitedLink === undefined && lastFailure === undefined)
+    return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
+
+  const reason = lastFailure?.message ?? `member ${awaitedLink?.status.member} has not completed the call`
+  return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
+}
+
+/** Counts a lost connection against a call. */
+export function noteLoss(call: Call, { status }: Link): void {
+  const { member, leader, runsOnLeader } = status
+  call.losses++
+
+  // A leader that runs commands before they are in the log may have been crashed by this one.
+  const mayHaveRun = call.intent.type === 'command' && runsOnLeader === true && member === leader
+  if (mayHaveRun && !call.lostLeaders.includes(member)) call.lostLeaders = [...call.lostLeaders, member]
+}
+
+export function lostTooOften({ message }: Failure): Rejected {
+  const reason = `the call has lost ${lossesMax} connections, and is not repeated in case it crashes the members`
+  return new Rejected(`${reason}: ${message}`, { code: 'unreachable' })
+}

@@ -1,0 +1,46 @@
+import type { Caller } from '../../../core/index.ts'
+import { heapSizeOf } from './heap-size.ts'
+import type { Request } from '../messages.ts'
+import { cancelled, type Claim } from './share.ts'
+
+/** A client's call that is in flight on a member, with the sizes that count against the member's memory budget. */
+export class IncomingCall implements Caller, Claim {
+  readonly request: Request & { readonly id: number }
+  /** The ID of the client. */
+  readonly client: string
+  /** The encoded input. */
+  readonly input: string
+  /** The length of the whole message: its head, which encodes `request`, and the input. */
+  readonly length: number
+  /** The estimated bytes of heap that the input takes once it is decoded. */
+  readonly inputSize: number
+  readonly isCommand: boolean
+  /** Set once the budget has admitted the decoding of the input. From then on, it counts `inputSize`. */
+  isDecoded = false
+  /** The size that the budget has reserved for the response. */
+  reserved = 0
+  /** Set when the client cancels the call or disconnects. */
+  cancelled = false
+  /** When the client stops waiting, by `performance.now()`. Only the request for a command says how long it waits. */
+  private readonly deadline: number | undefined
+
+  constructor(request: IncomingCall['request'], client: string, headLength: number, input: string) {
+    this.request = request
+    this.client = client
+    this.input = input
+    this.length = headLength + input.length
+    this.inputSize = heapSizeOf(input)
+    this.isCommand = request.type === 'command'
+
+    const timeLeft = request.type === 'command' ? request.timeLeft : undefined
+    this.deadline = timeLeft === undefined ? undefined : performance.now() + timeLeft
+  }
+
+  get timeLeft(): number | undefined {
+    return this.deadline === undefined ? undefined : this.deadline - performance.now()
+  }
+
+  throwIfCancelled(): void {
+    if (this.cancelled) throw cancelled()
+  }
+}

@@ -1,0 +1,131 @@
+import { generationOf, membersOf, Rejected, type Caller, type Membership } from '../../../core/index.ts'
+import { NotPlain } from '../../../machine/plain/plain-value.ts'
+import { readContact } from '../../../member/index.ts'
+import type { Admit, Calls, QueryStep } from '../../calls/calls.ts'
+import { nameIn } from '../../names.ts'
+import type { ProposalOptions } from '../../calls/proposer.ts'
+import type { Replica } from '../../replica.ts'
+import type { CommandRequest, MemberStatus, VouchRequest } from '../messages.ts'
+import type { Witness } from '../vouched/witness.ts'
+
+/** The operations for administrators, by name. Each returns a value or an async iterable, or a promise of either. */
+export type AdminHandlers = Readonly<Record<string, (input: unknown, signal: AbortSignal) => unknown>>
+
+interface ServiceParts {
+  readonly cluster: string
+  readonly replica: Replica
+  readonly calls: Calls
+  readonly admin: AdminHandlers
+  /** Signs answers for clients that trust no single member. Undefined unless the cluster runs PBFT. */
+  readonly witness: Witness | undefined
+}
+
+/** An event for a subscriber. `event` is the text from `encodeValue`. */
+export interface EncodedEvent {
+  readonly position: string
+  readonly event: string
+}
+
+/** Everything that a client can reach in a member. */
+export interface Service {
+  readonly cluster: string
+  readonly electionTimeout: number
+  /** How many commands the member has applied. */
+  readonly commands: number
+  /** Returns the same object until something changes, so a caller can detect a change with `!==`. */
+  status(): MemberStatus
+  /**
+   * Proposes a command for the client with the ID `client`. `caller` tells whether that client still waits. `admit` is
+   * called just before the command is proposed, and may delay it.
+   */
+  command(request: CommandRequest, client: string, input: unknown, caller: Caller, admit: Admit): Promise<unknown>
+  /**
+   * Runs a query. Once the state may be read, `step` is called with a function that runs the query, and may decline to
+   * call that function. The promise resolves with whatever `step` returns.
+   */
+  query(name: string, input: unknown, isLocal: boolean, step: QueryStep): Promise<unknown>
+  /** Returns the position at which a new subscription begins. */
+  position(): Promise<string>
+  /** Yields `EncodedEvent`s. */
+  subscribe(after: string, signal: AbortSignal): AsyncIterable<unknown>
+  /** Runs the operation with this name from `AdminHandlers`. */
+  admin(name: string, input: unknown, signal: AbortSignal): unknown
+  /** Returns this member's signed answer to the question of a PBFT client that trusts no single member. */
+  vouch(request: VouchRequest, question: string, signal: AbortSignal): Promise<string>
+}
+
+/** Creates the `Service` of a member, which all its client connections share. */
+export function createService({ cluster, replica, calls, admin, witness }: ServiceParts): Service {
+  return {
+    cluster,
+    electionTimeout: Math.ceil(replica.local.electionTimeout),
+    get commands() {
+      return replica.machine.state.commands
+    },
+    status: statusReader(replica),
+    command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
+      const client = { id: clientId, sequence, lowest, since }
+      const options = { key, client, remote: caller } satisfies ProposalOptions
+      return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
+    },
+    query: (name, input, isLocal, step) =>
+      calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
+    position: () => replica.subscriptions.start(),
+    // The second argument would decode each event. The events stay encoded here, and the connection decodes them later.
+    subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (text) => text),
+    admin: (name, input, signal) => {
+      if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)
+      throw new Rejected(`this member's release has no operation named ${name}`, { code: 'undeclared' })
+    },
+    vouch: async (request, question, signal) => {
+      if (witness !== undefined) return witness.vouch(request, question, signal)
+      throw new Rejected('this cluster does not run pbft: remove `signing` from the client', { code: 'denied' })
+    },
+  }
+}
+
+/**
+ * A client's input can always be encoded, but the command's schema may convert it into a value that cannot. That raises
+ * `NotPlain`, which this function turns into `Rejected`.
+ */
+function rejectUnencodable(error: unknown): never {
+  throw error instanceof NotPlain ? new Rejected(error.message, { code: 'malformed' }, error) : error
+}
+
+/** Returns `Service.status`, which keeps its last result until something changes. */
+function statusReader({ local, events, execution }: Replica): () => MemberStatus {
+  let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
+  let membership: Membership | undefined
+
+  return () => {
+    const { committedMembership, leader: leaderId, term } = local.status
+    const leader = leaderId === undefined ? undefined : nameIn(leaderId)
+    const { problem } = events
+    const generation = generationOf(term)
+    // The field is either true or absent from the message.
+    const runsOnLeader = execution.isLeaderRequested || undefined
+
+    const hasChanged =
+      leader !== status.leader ||
+      problem !== status.problem ||
+      generation !== status.generation ||
+      committedMembership !== membership ||
+      runsOnLeader !== status.runsOnLeader
+    if (hasChanged) {
+      const addresses = addressesIn(committedMembership)
+      status = { member: status.member, leader, problem, generation, runsOnLeader, addresses }
+    }
+    membership = committedMembership
+    return status
+  }
+}
+
+/** Returns each member's address for clients as `host:port`, by the member's name. */
+function addressesIn(membership: Membership): MemberStatus['addresses'] {
+  const entries = membersOf(membership).flatMap((id) =>
+    readContact(membership.contacts[id]).clientUrls.map(
+      (url) => [nameIn(id), url.replace(/^https?:\/\//, '')] as const,
+    ),
+  )
+  return Object.fromEntries(entries)
+}

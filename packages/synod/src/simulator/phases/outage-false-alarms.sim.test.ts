@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest'
+import { multiPaxosSubject } from '../../lab/multi-paxos/index.ts'
+import { raftSubject } from '../../lab/raft/index.ts'
+import { drawPlan, simulate } from '../index.ts'
+
+// In the _outage_ at the end of a run, a minority gets faults that do not go away. These tests check that the simulator
+// fails a run in which healthy members then report a problem, unless long message delays give them a reason. With the
+// latency `stragglers`, one message in 50 takes `straggle` ms longer.
+
+/** Raft, except that every member's health check reports a problem during one second in four. */
+const falseAlarms: typeof raftSubject = {
+  ...raftSubject,
+  play(plan, context) {
+    const problem = (): string | undefined => (context.now() % 4000 < 1000 ? 'isolated' : undefined)
+
+    // The outage sees the cluster through the run's `service`. Replace only its `problem` method.
+    const run = raftSubject.play(plan, context)
+    const trueService = run.service?.bind(run)
+    run.service = () => {
+      const service = trueService?.()
+      return service && { ...service, problem }
+    }
+    return run
+  },
+}
+
+test.each([
+  { title: 'short delays', latency: { kind: 'uniform', min: 0.1, max: 5 } },
+  { title: 'delays that can depose the leader', latency: { kind: 'stragglers', min: 0.1, max: 5, straggle: 400 } },
+] as const)('false alarms during a quarter of the time are a violation, with $title', ({ latency }) => {
+  const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
+  const outage = [{ type: 'mute', role: 'follower' }] as const
+
+  // Health is checked for half of the `patience`, which is long enough to contain a false alarm.
+  const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience: 12_000 })
+
+  expect(violation?.message).toMatch(/^a healthy member reports a problem/)
+})
+
+// Every commit needs all four healthy members, and some of their messages take a whole election timeout.
+test('a bare majority with delayed messages may report a problem briefly', () => {
+  const outage = [
+    { type: 'stalledDisk', role: 'leader' },
+    { type: 'stalledDisk', role: 'follower' },
+    { type: 'stalledDisk', role: 'follower' },
+  ] as const
+  const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 200 } as const
+
+  for (const seed of [253, 267]) {
+    const drawn = drawPlan(multiPaxosSubject, seed, { nodes: 7, duration: 2000, without: 'all' })
+    expect(simulate(multiPaxosSubject, { ...drawn, outage, latency }).violation).toBeUndefined()
+  }
+})
+
+// The leader steps down when two of its four connections stall, and the election needs the same connections.
+test('members with a spare voter may report a problem briefly if delays exceed the election timeout', () => {
+  const outage = [
+    { type: 'stalledDisk', role: 'leader' },
+    { type: 'deaf', role: 'follower' },
+  ] as const
+  const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 250 } as const
+  const drawn = drawPlan(raftSubject, 2, { nodes: 7, duration: 2000, without: 'all' })
+
+  const { violation, minority } = simulate(raftSubject, { ...drawn, outage, latency })
+
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(2)
+})

@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest'
+import { multiPaxosSubject } from '../../lab/multi-paxos/index.ts'
+import { pbftSubject } from '../../lab/pbft/index.ts'
+import { raftSubject } from '../../lab/raft/index.ts'
+import { drawPlan, lastingFaultTypes, simulate } from '../index.ts'
+import type { LastingFault, SimulatedNode, Subject } from '../index.ts'
+
+// Checks that a healthy majority makes progress whatever state the minority is in, and that the minority reports its
+// state. The only faults are those of the _outage_, a final phase of a run in which a minority gets faults that do not
+// go away. A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy
+// member.
+
+/**
+ * Runs the outage in an otherwise healthy cluster of `nodes` members. Every fault must hit one, and no check may fail.
+ */
+function expectSurvival<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  nodes: number,
+  outage: readonly LastingFault[],
+  seed = 1,
+): void {
+  const drawn = drawPlan(subject, seed, { nodes, duration: 2000, without: 'all' })
+  // PBFT's settings may make members Byzantine (`liars`), in addition to the outage.
+  const settings = { ...(drawn.settings as object), liars: {} }
+
+  const { violation, minority } = simulate(subject, { ...drawn, settings, outage })
+
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(outage.length)
+}
+
+for (const type of lastingFaultTypes) {
+  const outage = [{ type, role: 'leader' }] as const
+  const title = `survives a leader with the lasting fault ${type}`
+  test(`Raft ${title}`, () => expectSurvival(raftSubject, 3, outage))
+  test(`Multi-Paxos ${title}`, () => expectSurvival(multiPaxosSubject, 3, outage))
+  test(`PBFT ${title}`, () => expectSurvival(pbftSubject, 4, outage))
+}
+
+test('a follower that cannot send reports a problem', () => {
+  expectSurvival(raftSubject, 3, [{ type: 'mute', role: 'follower' }])
+})
+
+// The leader's heartbeats are acknowledged by a quorum, but one member of that quorum stores nothing.
+test('a leader that depends on a follower with a full disk is replaced', () => {
+  const outage = [
+    { type: 'partial', role: 'leader' },
+    { type: 'fullDisk', role: 'follower' },
+  ] as const
+
+  expectSurvival(raftSubject, 5, outage)
+  expectSurvival(multiPaxosSubject, 5, outage)
+})
+
+// The minority has three members. Two of them can each win an election with the other's vote, but neither can commit.
+for (let seed = 1; seed <= 40; seed++)
+  test(`two members that cannot commit do not take turns as the leader, with seed ${seed}`, () => {
+    const outage = [
+      { type: 'partial', role: 'leader' },
+      { type: 'fullDisk', role: 'follower' },
+      { type: 'partial', role: 'follower' },
+    ] as const
+    expectSurvival(raftSubject, 7, outage, seed)
+  })
+
+// This seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up to
+// 300 ms. Only its settings, bottlenecks and outage are kept. The second seed drives the random choices of the run.
+test('a distant member gets its writes through to an overloaded leader', () => {
+  const drawn = drawPlan(raftSubject, 1_930_000_838)
+  const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }
+
+  const { violation, minority } = simulate(raftSubject, plan)
+
+  expect(violation).toBeUndefined()
+  expect(minority).toHaveLength(3)
+})

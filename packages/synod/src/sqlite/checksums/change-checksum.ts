@@ -1,0 +1,171 @@
+import type { DatabaseSync } from 'node:sqlite'
+import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
+import { columnsOf, identifier, tablesOf } from '../tables.ts'
+
+/** The three checksums of a `ChangeChecksum` at one moment. */
+export interface RowSums {
+  readonly sum: number
+  readonly wholeSum: number
+  readonly correction: number
+}
+
+/**
+ * A running checksum of the rows in a database, which members compare to detect that they have diverged.
+ *
+ * Temporary triggers keep it up to date: an inserted row adds its hash, a deleted row subtracts it, and an update does
+ * both. So the checksum depends neither on the text of the SQL nor on the layout of the file, and costs nothing to
+ * read. All sums are unsigned 32-bit integers, which `>>> 0` maintains.
+ *
+ * The hash behind `sum` has two flaws, which cannot be fixed because members compare `sum` with released builds:
+ *
+ * 1. It ignores the part of a text after a NUL character.
+ * 2. On some Node.js versions, it ignores the values before an empty blob.
+ *
+ * So there is a second hash, which has neither flaw. It is called the _whole hash_, because it covers the whole row. It
+ * is computed only for the rows that the flaws affect, and feeds two more sums. Inserting a row with the
+ * flawed hash F and the whole hash W adds:
+ *
+ *     the row has           to sum   to wholeSum   to correction
+ *     ordinary values       F
+ *     a text with a NUL     F        W
+ *     an empty blob         F        W             W - F
+ */
+export class ChangeChecksum {
+  /** The sum of the flawed hashes of the rows. */
+  sum = 0
+  /**
+   * The sum of the whole hashes of the affected rows that have changed since the database was opened. A row that has
+   * both a NUL and an empty blob is counted once for each.
+   */
+  wholeSum = 0
+  /**
+   * For the rows with an empty blob, the whole hashes minus the flawed ones. `sum + correction` is therefore free of
+   * the second flaw, and the same on all Node.js versions.
+   */
+  correction = 0
+  private readonly db: DatabaseSync
+
+  constructor(db: DatabaseSync) {
+    this.db = db
+    this.defineTriggerFunctions()
+  }
+
+  /**
+   * Defines the SQL functions through which the triggers report rows. Their first argument is 1 for a new row, and -1
+   * for an old one.
+   */
+  private defineTriggerFunctions(): void {
+    const { db } = this
+    const canSeeNul = passesWholeText(db)
+
+    // This is called for every row. It returns NULL if the row certainly has no text with a NUL. Otherwise it returns
+    // 1, and the trigger searches the row in SQL, which is much slower.
+    db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
+      const hash = Number(sign) * values.reduce(hashed, 0)
+      this.add(hash)
+
+      if (values.some(isEmptyBlob)) {
+        const wholeHash = Number(sign) * values.reduce(hashedWhole, 0)
+        this.wholeSum = (this.wholeSum + wholeHash) >>> 0
+        this.correction = (this.correction + wholeHash - hash) >>> 0
+      }
+
+      const mayHaveNul = !canSeeNul || values.some(isTextWithNul)
+      return mayHaveNul ? 1 : null
+    })
+
+    // This is called if that search finds a NUL. The trigger passes such texts as blobs, so that they arrive whole.
+    db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
+      this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
+      return null
+    })
+  }
+
+  /** Returns the current checksums, to which `rewind` can return. */
+  mark(): RowSums {
+    return { sum: this.sum, wholeSum: this.wholeSum, correction: this.correction }
+  }
+
+  rewind({ sum, wholeSum, correction }: RowSums): void {
+    this.sum = sum
+    this.wholeSum = wholeSum
+    this.correction = correction
+  }
+
+  /**
+   * Like `rewind`, after a statement has failed. Usually SQLite has undone the statement. But with OR FAIL, for
+   * example, the rows that it changed before the failure stay changed. `sum` is rewound all the same, and so misses
+   * those changes. They are added to `wholeSum` instead, so that the members still compare them.
+   */
+  rewindStatement(before: RowSums): void {
+    const addedByStatement = totalOf(this) - totalOf(before)
+    this.rewind(before)
+    if (addedByStatement === 0) return
+
+    // `changes()` is the number of rows that the last statement has left changed.
+    const keptRows = this.db.prepare('SELECT changes() AS kept').get()?.['kept']
+    if (keptRows !== 0) this.wholeSum = (this.wholeSum + addedByStatement) >>> 0
+  }
+
+  add(hash: number): void {
+    this.sum = (this.sum + hash) >>> 0
+  }
+
+  /** Creates the triggers for the current schema. Virtual tables cannot have any. */
+  watch(): void {
+    for (const { name, type, hasRowid } of tablesOf(this.db)) if (type === 'table') this.watchTable(name, hasRowid)
+  }
+
+  private watchTable(table: string, hasRowid: boolean): void {
+    const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
+
+    // Once a table has the largest possible rowid, SQLite picks further rowids at random, and members would diverge.
+    const refuseLargestRowid = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
+                   WHERE new._rowid_ = 9223372036854775807;`
+    const addNewRow = hashingSql(table, columns, 'new') + (hasRowid ? refuseLargestRowid : '')
+    const subtractOldRow = hashingSql(table, columns, 'old')
+
+    const bodies = { INSERT: addNewRow, UPDATE: subtractOldRow + addNewRow, DELETE: subtractOldRow }
+    for (const [event, body] of Object.entries(bodies)) {
+      const name = identifier(`synod_${event}_${table}`)
+      this.db.exec(`CREATE TEMP TRIGGER ${name} AFTER ${event} ON main.${identifier(table)} BEGIN ${body} END`)
+    }
+  }
+
+  /** Drops the triggers, which would keep a migration from dropping columns. */
+  unwatch(): void {
+    for (const { name } of this.db.prepare(`SELECT name FROM temp.sqlite_master WHERE type = 'trigger'`).all())
+      this.db.exec(`DROP TRIGGER temp.${identifier(String(name))}`)
+  }
+}
+
+/** Returns the statements with which a trigger adds its new row to the checksums, or subtracts its old row. */
+function hashingSql(table: string, columns: readonly string[], row: 'new' | 'old'): string {
+  const sign = row === 'new' ? 1 : -1
+  const fields = columns.map((column) => `${row}.${column}`)
+
+  let sql = ''
+  // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function.
+  for (const { seed, values } of groupsOf(table, fields))
+    sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
+                WHEN ${values.map(hasNul).join(' OR ')}
+                THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
+  return sql
+}
+
+function isTextWithNul(value: unknown): boolean {
+  return typeof value === 'string' && value.includes('\0')
+}
+
+/**
+ * Some versions of Node.js cut a text off at its first NUL when they pass it to a function. This finds out whether the
+ * current one passes the whole text. The probe borrows the name `synod_row`, which the real function then takes over.
+ */
+function passesWholeText(db: DatabaseSync): boolean {
+  db.function('synod_row', { varargs: true }, (text) => Number(isTextWithNul(text)))
+  return db.prepare('SELECT synod_row(char(97, 0, 98)) AS found').get()?.['found'] === 1
+}
+
+function totalOf({ sum, wholeSum, correction }: RowSums): number {
+  return (sum + wholeSum + correction) >>> 0
+}

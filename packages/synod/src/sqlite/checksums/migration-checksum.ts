@@ -1,0 +1,82 @@
+import type { DatabaseSync } from 'node:sqlite'
+import { groupsOf, hashedWhole, wholeValue } from './row-hash.ts'
+import { columnsOf, identifier, shadowsAmong, tablesOf } from '../tables.ts'
+
+/**
+ * A checksum of the tables that a migration creates, renames or writes to. Members compare it to detect that the
+ * migration had different results on them.
+ *
+ * The tables are read after the migration. Triggers that follow each change are not an option here. They would alter
+ * how SQLite runs the statements, so rows would get other rowids than on a member whose release has no such triggers.
+ *
+ * Call `begin` first, then `noteWrite` and `afterStatement` for each statement, and `finish` at the end.
+ */
+export class MigrationChecksum {
+  private readonly db: DatabaseSync
+  /** The tables that the migration has left alone so far, in lower case. Any other table is new or changed. */
+  private untouched = new Set<string>()
+  private sum = 0
+
+  constructor(db: DatabaseSync) {
+    this.db = db
+
+    // A query calls this SQL function with the values of each row, which adds the row's hash to the 32-bit sum.
+    db.function('synod_scan', { varargs: true, useBigIntArguments: true }, (...values) => {
+      this.sum = (this.sum + values.reduce(hashedWhole, 0)) >>> 0
+      return null
+    })
+  }
+
+  begin(): void {
+    this.untouched = this.tableNames()
+  }
+
+  noteWrite(table: string): void {
+    this.untouched.delete(table)
+  }
+
+  /** Forgets the tables that were dropped or renamed. If a later table takes such a name, it must count as touched. */
+  afterStatement(): void {
+    const existing = this.tableNames()
+    for (const name of this.untouched) if (!existing.has(name)) this.untouched.delete(name)
+  }
+
+  private tableNames(): Set<string> {
+    const rows = this.db.prepare(`SELECT name FROM sqlite_master WHERE type = 'table'`).all()
+    return new Set(rows.map(({ name }) => String(name).toLowerCase()))
+  }
+
+  /** Reads the touched tables, and returns their checksum. */
+  finish(): number {
+    const tables = tablesOf(this.db)
+    const isTouched = (name: string): boolean => !this.untouched.has(name.toLowerCase())
+
+    this.sum = 0
+    for (const { name, type, hasRowid } of tables) {
+      if (type === 'table' && isTouched(name)) this.scan(name, { withRowid: hasRowid, columnCount: Infinity })
+    }
+
+    // A virtual table, the `owner`, keeps its data in ordinary _shadow_ tables. A full-text table is read through its
+    // shadows. An R*Tree, whose shadow has the kind `node`, is read directly instead, because members may arrange the
+    // same rows in different trees.
+    for (const { name, owner, kind, columns } of shadowsAmong(tables)) {
+      if (!isTouched(owner)) continue
+
+      const table = kind === 'node' ? owner : name
+      this.scan(table, { withRowid: false, columnCount: columns })
+    }
+    return this.sum
+  }
+
+  /** Adds each row of a table to the sum, as far as its first `columnCount` columns. */
+  private scan(table: string, { withRowid, columnCount }: { withRowid: boolean; columnCount: number }): void {
+    const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, columnCount)]
+
+    // A wide row needs several calls, one per group of columns. Wrapping each in `count()` makes SQLite evaluate it for
+    // every row, without returning the rows.
+    const calls = groupsOf(table, columns.map(wholeValue)).map(
+      ({ seed, values }) => `count(synod_scan(${seed}, ${values.join()}))`,
+    )
+    this.db.exec(`SELECT ${calls.join()} FROM main.${identifier(table)} NOT INDEXED`)
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * A database file still contains the remains of deleted rows, and those must not end up in a backup. So a backup gets a
+ * compacted copy, which is made in four steps:
+ *
+ * 1. Write the database's pages to a scratch file.
+ * 2. Let a worker thread run VACUUM INTO, which writes a second, compacted file.
+ * 3. Store the checksum of that file's pages in its header.
+ * 4. Stream the file.
+ *
+ * The result is a `SnapshotSource`, whose reader asks for chunks synchronously, and cannot await anything. So each step
+ * is a generator that yields `nothingYet`, an empty chunk, for as long as it has to wait.
+ *
+ * @module
+ */
+import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
+import type { SnapshotSource } from '../../core/index.ts'
+import { headerStamp } from './checksum-header.ts'
+import { chunkBytes } from '../medium.ts'
+import { PageSum } from './page-sum.ts'
+import { nothingYet, ScratchFile } from './scratch-file.ts'
+
+const pageBytes = 4096
+/** Where the two bytes that select the journal mode are in a database's header. */
+const journalModeOffset = 18
+const rollbackJournalMode = Uint8Array.of(1, 1)
+const walMode = Uint8Array.of(2, 2)
+/** Each read or write of a scratch file makes the reader pause. So each one covers a _batch_ of several chunks. */
+const batchBytes = 8 * chunkBytes
+
+/**
+ * The worker's code. It is a string so that it needs no file of its own, which a bundler might leave out.
+ *
+ * It first empties `synod_records`, which holds the results of recent commands, and which a restore replaces anyway. It
+ * uses VACUUM INTO because a plain VACUUM may change rowids.
+ */
+const program = `
+  const { workerData: { from, to } } = process.getBuiltinModule('node:worker_threads')
+  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(from)
+  try {
+    db.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; DELETE FROM synod_records')
+    db.exec('PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL')
+    db.prepare('VACUUM INTO ?').run(to)
+  } finally {
+    db.close()
+  }
+  process.getBuiltinModule('node:fs').rmSync(from)`
+
+/**
+ * Returns a compacted copy of the database that `original` streams. Temporary files go into the directory `scratch`,
+ * which the caller must clean up.
+ */
+export function compactedSnapshot(original: SnapshotSource, scratch: string): SnapshotSource {
+  function* chunks(): Generator<Uint8Array, undefined> {
+    const path = join(scratch, 'copy.sqlite')
+    yield* writeCopy(original, path)
+    original.close()
+    yield* compact(path)
+  }
+  return sourceOf(chunks(), original)
+}
+
+/** Step 1: writes the pages of `original` to a scratch file. `compact` does the other steps. */
+function* writeCopy(original: SnapshotSource, path: string): Generator<Uint8Array, undefined> {
+  const file = new ScratchFile(path)
+  try {
+    let length = 0
+    for (let batch = nextBatch(original); batch !== undefined; batch = nextBatch(original)) {
+      yield* file.write(batch, length)
+      length += batch.length
+      yield nothingYet
+    }
+
+    // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
+    yield* file.write(rollbackJournalMode, journalModeOffset)
+    yield* file.close()
+  } finally {
+    file.discard()
+  }
+}
+
+/** Joins the next few chunks. Returns undefined at the end of the source. */
+function nextBatch(original: SnapshotSource): Uint8Array | undefined {
+  const chunks: Uint8Array[] = []
+
+  for (let length = 0; length < batchBytes;) {
+    const chunk = original.next()
+    if (chunk === undefined) break
+    chunks.push(chunk)
+    // With an empty chunk, the source asks for a pause.
+    if (chunk.length === 0) break
+    length += chunk.length
+  }
+
+  return chunks.length === 0 ? undefined : Buffer.concat(chunks)
+}
+
+/** Like `compactedSnapshot`, for a database that is already in a scratch file. That file is deleted on the way. */
+export function compactedFile(path: string): SnapshotSource {
+  return sourceOf(compact(path))
+}
+
+/**
+ * Turns a generator of chunks into a `SnapshotSource`. Closing the result also closes `input`.
+ *
+ * The chunks share one buffer, so each is copied. The reader can avoid that by passing `isBorrowed`, which promises
+ * that it is done with a chunk before it asks for the next.
+ */
+function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
+  return {
+    next(isBorrowed = false) {
+      const chunk = chunks.next().value
+      return isBorrowed ? chunk : chunk?.slice()
+    },
+    close() {
+      chunks.return(undefined)
+      input?.close()
+    },
+  }
+}
+
+/** Yields the pages of a compacted copy of the file `from`, as a member stores them: in WAL mode, with a checksum. */
+function* compact(from: string): Generator<Uint8Array, undefined> {
+  const to = `${from}-compacted`
+  const file = new ScratchFile(to)
+  try {
+    // Step 2. Create the file here, with private permissions, before SQLite fills it.
+    yield* file.created()
+    yield* vacuum(from, to)
+    yield* file.write(walMode, journalModeOffset)
+
+    // Step 3. Read the file once to compute its checksum. `headerStamp` says which bytes of the header store that.
+    const checksum = new PageSum(pageBytes)
+    for (const chunk of chunksOf(file)) {
+      if (chunk === nothingYet) yield nothingYet
+      else checksum.append(chunk)
+    }
+    for (const { offset, bytes } of headerStamp(checksum.sum)) yield* file.write(bytes, offset)
+
+    // Step 4.
+    yield* chunksOf(file)
+  } finally {
+    file.discard()
+  }
+}
+
+/** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
+function* vacuum(from: string, to: string): Generator<Uint8Array> {
+  const worker = new Worker(program, { eval: true, workerData: { from, to }, execArgv: ['--no-warnings'] })
+  // The listeners fill this in while the generator is suspended.
+  const exit: { code?: number; error?: Error } = {}
+  worker.on('error', (error: Error) => {
+    exit.error = error
+  })
+  worker.on('exit', (code) => {
+    exit.code = code
+  })
+
+  try {
+    while (exit.code === undefined) yield nothingYet
+  } finally {
+    void worker.terminate()
+  }
+
+  if (exit.code !== 0)
+    throw new Error(`cannot compact the database into ${to}: ${exit.error?.message ?? 'the thread has ended'}`, {
+      cause: exit.error,
+    })
+}
+
+/** The file's contents, with empty chunks while it is being read. */
+function* chunksOf(file: ScratchFile): Generator<Uint8Array> {
+  const buffer = new Uint8Array(batchBytes)
+
+  for (let position = 0; ;) {
+    const batch = yield* file.read(buffer, position)
+    if (batch.length === 0) return
+
+    position += batch.length
+    for (let at = 0; at < batch.length; at += chunkBytes) yield batch.subarray(at, at + chunkBytes)
+  }
+}

@@ -1,0 +1,121 @@
+import type { JSX } from 'preact'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { Api, KeyValue } from '../api.ts'
+import type { Cluster } from '../cluster.ts'
+import { bytesOf, shownKey, type Base64 } from '../bytes.ts'
+import { Confirm } from '../confirm.tsx'
+import type { Drafts } from './drafts.ts'
+import { Editor } from './editor.tsx'
+import { useLastSeen, useStoredKey, useWritePermission } from '../entry-hooks.ts'
+import { ExportValue } from './export-value.tsx'
+import { FindDeleted } from './find-deleted.tsx'
+import { History } from './history.tsx'
+import { KeyFacts } from './key-facts.tsx'
+import { editable, valueText, type EditableText } from './value-text.ts'
+import { Value } from './value.tsx'
+import { attempt, remove, revisionOf, save, type Outcome } from './writes.ts'
+
+interface EntryProps {
+  readonly api: Api
+  readonly cluster: Cluster
+  readonly drafts: Drafts
+  /** The key. */
+  readonly name: Base64
+}
+
+/**
+ * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
+ */
+export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
+  const { kv, isLoaded, error, refresh } = useStoredKey(api, cluster, name)
+  // A deleted key still has a history. It begins at the last version that this pane has seen, or that the user has
+  // found with `FindDeleted`.
+  const [newest, setLastSeen] = useLastSeen(kv)
+  const { mayWrite, isDeniedToUser } = useWritePermission(api, cluster, name)
+
+  const [outcome, setOutcome] = useState<Outcome>()
+  const finishChange = async (result: Outcome | undefined): Promise<void> => {
+    // `result` is undefined if the user has cancelled. After a write, read the key first, or the message "Saved" would
+    // appear above the old value.
+    if (result !== undefined) await refresh()
+    drafts.setEdit(name, undefined)
+    setOutcome(result)
+  }
+
+  // A draft is an unsaved edit. While the key has one, the editor takes the place of the value and its history.
+  const draft = drafts.edits.get(name)
+  const editButton = useFocusAfterEditing(draft !== undefined)
+  const startEditing = (original: EditableText): void => {
+    setOutcome(undefined)
+    drafts.setEdit(name, { original, text: original.text, baseRevision: revisionOf(kv) })
+  }
+  const editableValue = useMemo(() => editableTextOf(kv?.value ?? ''), [kv?.value])
+
+  // Each write succeeds only if the key is still at the revision on the screen. `attempt` words the outcome for the user.
+  const restore = async ({ value = '' }: KeyValue): Promise<void> => {
+    const result = await attempt('restored', async () => save(api, name, value, revisionOf(kv)))
+    await finishChange(result)
+  }
+  const deleteKey = async (): Promise<void> => {
+    const result = await attempt('deleted', async () => remove(api, name, revisionOf(kv)))
+    await finishChange(result)
+  }
+
+  return (
+    <>
+      <h2 class="key-name">{shownKey(bytesOf(name))}</h2>
+      <p class="summary" role="status">
+        {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
+        {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}
+        {isLoaded && kv === undefined && 'This key does not exist.'}
+        {kv !== undefined && <KeyFacts api={api} kv={kv} />}
+      </p>
+      {draft !== undefined && isLoaded && (
+        <Editor
+          api={api}
+          kv={kv}
+          name={name}
+          draft={draft}
+          change={(next) => drafts.setEdit(name, next)}
+          finish={finishChange}
+        />
+      )}
+      {draft === undefined && kv !== undefined && (
+        <>
+          <Value value={kv.value ?? ''} />
+          {isDeniedToUser && <p class="summary">You may read this key, but not change it.</p>}
+          <div class="actions">
+            {mayWrite && editableValue !== undefined && (
+              <button type="button" class="plain" ref={editButton} onClick={() => startEditing(editableValue)}>
+                Edit
+              </button>
+            )}
+            {mayWrite && <Confirm label="Delete" confirmLabel="Delete this key" action={deleteKey} />}
+            <ExportValue kv={kv} />
+          </div>
+        </>
+      )}
+      {draft === undefined && newest !== undefined && (
+        <History api={api} newest={newest} current={kv} restore={mayWrite ? restore : undefined} />
+      )}
+      {isLoaded && newest === undefined && <FindDeleted api={api} name={name} found={setLastSeen} />}
+    </>
+  )
+}
+
+/** Undefined if the value cannot be edited as text. */
+function editableTextOf(value: Base64): EditableText | undefined {
+  const text = valueText(bytesOf(value))
+  return text === undefined ? undefined : editable(text)
+}
+
+/** Returns a ref for the button that gets the focus when the editor closes, since the editor had the focus. */
+function useFocusAfterEditing(isEditing: boolean): { current: HTMLButtonElement | null } {
+  const button = useRef<HTMLButtonElement>(null)
+  const wasEditing = useRef(false)
+  useLayoutEffect(() => {
+    if (wasEditing.current && !isEditing) button.current?.focus()
+    wasEditing.current = isEditing
+  }, [isEditing])
+  return button
+}
