@@ -71,7 +71,7 @@ const requiredPitfalls = Object.values({
   membership: upTo('E', 10),
   snapshots: upTo('F', 5),
   clients: ['G2', 'G3', 'G5', 'G7', 'G9'],
-  pbft: upTo('I', 30).filter((number) => number !== 'I21'),
+  pbft: upTo('I', 30),
   synchronousAgreement: upTo('J', 12),
   randomizedConsensus: upTo('K', 9),
   failureDetectors: upTo('L', 12),

@@ -51,7 +51,7 @@ describe('the accrual detector', () => {
     expect(a.detector.suspected).toEqual(['c'])
   })
 
-  test('does not count its own pause as silence from other processes (L5)', () => {
+  test('pitfall L5: does not count its own pause as silence from other processes', () => {
     const a = started()
 
     // The check is 100 seconds late.

@@ -44,7 +44,7 @@ describe('◊S from ◊W with gossip', () => {
     expect(detector.suspected).toEqual(['c'])
   })
 
-  test('adopts the suspicions of other processes, but never suspects itself (L2)', () => {
+  test('pitfall L2: adopts the suspicions of other processes, but never suspects itself', () => {
     const { detector } = started([])
 
     detector.receive(suspicions(1, 'a', 'c'), 'b')
@@ -52,7 +52,7 @@ describe('◊S from ◊W with gossip', () => {
     expect(detector.suspected).toEqual(['c'])
   })
 
-  test('stops suspecting the sender of a gossip message (L2)', () => {
+  test('pitfall L2: stops suspecting the sender of a gossip message', () => {
     const { detector } = started([])
     detector.receive(suspicions(1, 'c'), 'b')
 
@@ -61,7 +61,7 @@ describe('◊S from ◊W with gossip', () => {
     expect(detector.suspected).toEqual(['b'])
   })
 
-  test('ignores reordered gossip (L6)', () => {
+  test('pitfall L6: ignores reordered gossip', () => {
     const { detector } = started([])
     detector.receive(suspicions(2), 'b')
 

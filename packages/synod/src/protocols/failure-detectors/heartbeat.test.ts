@@ -49,7 +49,7 @@ describe('◊P with heartbeats', () => {
     expect(a.detector.suspected).toEqual(['b'])
   })
 
-  test('increases the timeout after every false suspicion (L1)', () => {
+  test('pitfall L1: increases the timeout after every false suspicion', () => {
     const a = started()
 
     // The timeout starts at 200 ms, and grows by 70 ms each time.
@@ -62,7 +62,7 @@ describe('◊P with heartbeats', () => {
     expect(a.env.timers.get('silence c')).toBe(options.timeout)
   })
 
-  test('processes pending heartbeats after its own pause, before suspecting anyone (L5)', () => {
+  test('pitfall L5: processes pending heartbeats after its own pause, before suspecting anyone', () => {
     const { env, detector } = started()
 
     // When the process resumes, its timers fire before it reads the messages that arrived during the pause.
@@ -73,7 +73,7 @@ describe('◊P with heartbeats', () => {
     expect([...env.timers.keys()]).not.toContain('doubt b')
   })
 
-  test('trusts a restarted process again without increasing its timeout (L6)', () => {
+  test('pitfall L6: trusts a restarted process again without increasing its timeout', () => {
     const a = started()
     a.detector.receive(heartbeat(5, 1), 'b')
     timeOut(a, 'b')
@@ -84,7 +84,7 @@ describe('◊P with heartbeats', () => {
     expect(a.env.timers.get('silence b')).toBe(options.timeout)
   })
 
-  test('ignores reordered heartbeats and those from an earlier incarnation (L6)', () => {
+  test('pitfall L6: ignores reordered heartbeats and those from an earlier incarnation', () => {
     const a = started()
     a.detector.receive(heartbeat(3, 2), 'b')
     timeOut(a, 'b')

@@ -55,13 +55,13 @@ describe('the formula for φ', () => {
     expect(phiExponential(18.42068)).toBeCloseTo(8, 5)
   })
 
-  test('stays finite and accurate where the CDF rounds to 1 (L3)', () => {
+  test('pitfall L3: stays finite and accurate where the CDF rounds to 1', () => {
     expect(phiNormal(9)).toBeCloseTo(18.9475, 3)
     expect(phiNormal(40)).toBeCloseTo(349.437, 3)
     expect(phiNormal(1e6)).toBeLessThan(Infinity)
   })
 
-  test('is accurate for a silence that is shorter than the mean (L3)', () => {
+  test('pitfall L3: is accurate for a silence that is shorter than the mean', () => {
     const probabilityAboveMinusOne = 0.8413447460685429
 
     expect(phiNormal(-1)).toBeCloseTo(-Math.log10(probabilityAboveMinusOne), 12)
@@ -73,7 +73,7 @@ describe('the estimate of the heartbeat interval', () => {
   const outage = 600_000
   const tenUsualIntervals = 10 * arrivalOptions.expected
 
-  test('uses the minimum deviation for perfectly regular heartbeats (L3)', () => {
+  test('pitfall L3: uses the minimum deviation for perfectly regular heartbeats', () => {
     const arrivals = regularArrivals({ count: 30, every: 100 })
 
     expect(arrivals).toMatchObject({ mean: 100, deviation: arrivalOptions.deviationMin })
@@ -81,7 +81,7 @@ describe('the estimate of the heartbeat interval', () => {
     expect(phi(arrivals, arrivals.last + 105, 'normal')).toBeCloseTo(phiNormal(1), 12)
   })
 
-  test('has no negative variance with large timestamps (L3)', () => {
+  test('pitfall L3: has no negative variance with large timestamps', () => {
     let arrivals = noArrivals(1e15, arrivalOptions)
 
     for (const at of [1e15 + 1e8, 1e15 + 2e8, 1e15 + 3e8]) arrivals = withHeartbeat(arrivals, at)
@@ -89,7 +89,7 @@ describe('the estimate of the heartbeat interval', () => {
     expect(arrivals.deviation).toBeGreaterThan(0)
   })
 
-  test('is defined before the first heartbeat, and after only one (L4)', () => {
+  test('pitfall L4: is defined before the first heartbeat, and after only one', () => {
     for (const arrivals of [noArrivals(0, arrivalOptions), regularArrivals({ count: 1, every: 100 })]) {
       // The detector begins with two assumed intervals, 75 and 125 ms, so the deviation is well above its minimum.
       expect(arrivals.deviation).toBeGreaterThan(2 * arrivalOptions.deviationMin)

@@ -46,7 +46,7 @@ describe('◊W with a ring', () => {
     expect(b.detector.suspected).toEqual(['a', 'c', 'd'])
   })
 
-  test('after a false suspicion, increases the timeout and stops monitoring later successors (L1)', () => {
+  test('pitfall L1: after a false suspicion, increases the timeout and stops monitoring later successors', () => {
     const b = started()
     timeOut(b, 'c')
     timeOut(b, 'd')
