@@ -8,7 +8,7 @@ import { filesOf } from './tidy.ts'
 
 const quotedName = /['"](?:raft|multi-paxos|pbft)['"]/
 /** The paths of the files in which `raft` is a topic. */
-const topicFiles = /\/exercise\/|\/simulate\/introductions\.ts$/
+const topicFiles = /\/exercise\/|\/reports\/introductions\.ts$/
 /** A line that only sets a name, such as `name: 'pbft',` or `const defaultEngine = 'raft'`. */
 const namesSomething = /(?:\bname:|\bprotocol:|\bpicture:|\bdefault\w+ =) '[\w-]+',?$/
 
