@@ -66,6 +66,7 @@ export class Responses {
   /** Writes the header. Call this after the body, so that the header comes first in the response. */
   writeHeader(revision: number): void {
     const { out } = this
+    // The header is a nested message: `end` wraps all that is written since `begin` in one field.
     const mark = out.begin()
     out.number(headerFields.raftTerm, this.member.replica.status.term)
     out.number(headerFields.revision, revision)

@@ -12,6 +12,11 @@ export async function awaitQuorum(
   replica: Pick<Replica<StoreContext>, 'read' | 'status'>,
   { engine, electionTimeout, heartbeatInterval }: ServerConfig,
 ): Promise<boolean> {
+  // With most engines, knowing a leader shows that there is a quorum. A PBFT member computes who its leader is without
+  // hearing from anyone, so it has to complete a linearizable read instead.
+  const { isByzantine } = faultModels[engine]
+
+  // The callbacks record how that read ends. After a failure, the state is 'none', so the loop below tries again.
   const read = { state: 'none' as 'none' | 'pending' | 'confirmed' }
   const context: StoreContext = {
     readable: () => {
@@ -23,9 +28,6 @@ export async function awaitQuorum(
     applied: () => undefined,
   }
 
-  // With other engines, knowing a leader shows that there is a quorum. A PBFT member computes who its leader is without
-  // hearing from anyone, so it has to complete a linearizable read instead. A failed read is tried again.
-  const { isByzantine } = faultModels[engine]
   for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
     const hasQuorum = isByzantine ? read.state === 'confirmed' : replica.status.leader !== undefined
     if (hasQuorum) return true

@@ -19,8 +19,12 @@ interface StoppingMember {
 }
 
 /**
- * Transfers leadership when the member stops. The member then stays connected while its successor takes over, because
- * closing the connections would delay the successor's first commit.
+ * Transfers leadership when the member stops. A leader goes through these steps:
+ *
+ * 1. It gives its clients' connections a moment to close.
+ * 2. It asks for the transfer, and waits for it.
+ * 3. It stays connected while its successor takes over, because closing would delay the successor's first commit.
+ * 4. It logs the outcome.
  *
  * `graceMs` is the time available for the transfer. `drained` resolves when all client calls have ended.
  */
@@ -35,8 +39,8 @@ export async function handOver(
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
 
-  // A transfer may need one election timeout, plus an allowance for round trips to the other members. A leader waits
-  // exactly that long for a successor before it resigns, so `resignAfter` is this sum.
+  // The longest that a transfer may take, after which the leader resigns without a successor. It is one election
+  // timeout, plus an allowance for round trips to the other members.
   const transferMs = member.leadership.resignAfter
   const roundTripsMs = transferMs - electionTimeout
 
@@ -45,10 +49,12 @@ export async function handOver(
   const giveUp = drained.then(async () => sleep(transferMs, undefined, { ref: false }))
 
   // The cluster commits nothing during the election. To keep that pause short, first give the clients' connections a
-  // moment to close.
-  if (needsSuccessor) await finishesWithin(Math.min(heartbeatInterval, graceMs / 10), drained)
+  // moment to close, but leave nine tenths of the time for the transfer.
+  const drainMsMax = Math.min(heartbeatInterval, graceMs / 10)
+  if (needsSuccessor) await finishesWithin(drainMsMax, drained)
 
-  await running.handOver(Math.max(0, deadline - performance.now()), giveUp)
+  const remainingMs = Math.max(0, deadline - performance.now())
+  await running.handOver(remainingMs, giveUp)
   if (!needsSuccessor) return
 
   // If this member has stepped down, it should hear from the new leader within `roundTripsMs`. Wait for that, and then

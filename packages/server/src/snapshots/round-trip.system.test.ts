@@ -96,7 +96,7 @@ describe('a store that was saved', () => {
     for (const key of ['a', 'b', 'c']) store.apply(putOf(bytes(key), bytes('1')))
     store.apply({ type: 'txn', compare: [], success: changes, failure: [] })
     store.apply({ type: 'compact', revision: store.revision, physical: false })
-    // Free everything that the compaction has made obsolete.
+    // Free everything that the compaction has made obsolete. `reclaim` frees a little, and returns whether more is left.
     while (store.reclaim(1));
 
     const restored = (await restoreFrom(snapshotFileOf(store))).machine.store
@@ -110,7 +110,8 @@ describe('a store that was saved', () => {
     const store = filledStore(300)
     const file = Buffer.from(snapshotFileOf(store))
 
-    // `StoreDatabase` has its own encoder. Encode each change with `changeRow` too, and look for those bytes.
+    // The code that saves a store has an encoder of its own. Encode each change in the store's history with the general
+    // one (`changeRow`) too, and look for those bytes. The reader points to a change by its page and its place in that.
     const reader = store.log.read(/* through */ store.revision)
     while (reader.next()) {
       const { page, place } = reader

@@ -4,21 +4,24 @@ import { expect, test } from 'vitest'
 import { copyVolume, members, names, noMembers, restartFromCopies } from '../fixtures/connect/volume-copies.ts'
 import { withLedger } from '../fixtures/ledger.ts'
 
-// Goal: a cluster that continues from restored volumes never gives an effect the ID of an earlier one, which a receiver
-// would discard as a duplicate. Method: simulated members a, b and c, whose disks are copied at different times, and
-// later all put back. `withLedger` only provides the simulation.
+// An _effect_ is work outside the cluster that a command asks for, such as sending a mail. Each has an ID, by which its
+// receiver discards duplicates. A cluster that is restored from old copies of its disks forgets its latest effects. It
+// must not use their IDs again, or the receiver would discard new effects.
 
 test('after a recovery, new effects do not get the IDs of lost ones', async () => {
   // Each command has one effect: a mail to send.
   const mailer = { initial: () => 0, apply: (count: number, mail: string) => reply(count + 1, null, [mail]) }
   // The first mail that was sent under each effect ID. A mail that got a used ID would be missing here.
   const mails = new Map<number, string>()
+  // For each running member, the function that proposes a mail there.
   const senders = new Map<string, (mail: string) => Promise<unknown>>()
   const perform = (mail: string, { id }: { id: number }): void => {
     if (!mails.has(id)) mails.set(id, mail)
   }
 
+  /** Runs a member, and starts it again whenever it stops. */
   const superviseMailer = async (node: string): Promise<void> => {
+    // `members` has the addresses of a, b and c. `acceptRevertedMajority` lets them continue from old copies.
     const options = { node, members, data: 'data', insecure: true, acceptRevertedMajority: true }
     for (;;) {
       const member = await replicate({ ...options, machine: mailer, perform })
@@ -33,9 +36,11 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
     await sleep(6000)
   }
 
+  // With `noMembers`, this only provides an empty simulated world.
   await withLedger(noMembers, async (world) => {
     for (const name of names) void world.process(name, async () => superviseMailer(name))
 
+    // Copy each member's disk after a different mail. The mail "lost" comes later, so no copy knows of its ID.
     const restoreCopies: (() => void)[] = []
     for (const name of names) {
       await send(name)
@@ -47,5 +52,5 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
     await send('new')
   })
 
-  expect([...mails.values()]).toEqual([...names, 'lost', 'new'])
+  expect([...mails.values()]).toEqual(['a', 'b', 'c', 'lost', 'new'])
 })

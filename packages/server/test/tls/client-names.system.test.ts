@@ -31,7 +31,8 @@ test.each([
 
 test('the last of several common names identifies the user, as in etcd', async () => {
   const { port, renew } = await startEchoServer({}, { routes: new Map([[echoPath, tellName]]) })
-  // Make the server trust a new CA, which a new root has issued.
+  // Make the server accept clients of a new CA. `ca()` creates a root, and `ca(root)` a CA that this root has issued.
+  // The server's own certificate is still from `authority`.
   const root = ca()
   const intermediate = ca(root)
   renew({ ca: intermediate.pem })

@@ -66,7 +66,8 @@ test('peers may have separate certificates for each direction, unless clients co
   const [, b] = await startPair(peers)
   expect(await clientOf(b).call('Cluster/MemberList', {})).toMatchObject({ members: [{}, {}] })
 
-  // Now the client port trusts the peers' CA too.
+  // Now the client port trusts the peers' CA too. A peer's outgoing certificate is an ordinary client certificate, so
+  // nothing would tell a client from a member.
   const sameCa = {
     ...peers,
     initialCluster: `a=https://127.0.0.1:${await freePorts(1)}`,

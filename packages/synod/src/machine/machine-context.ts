@@ -10,8 +10,9 @@ export interface MachineContext {
   /** Who waits for a command. Synod's own operations have no caller, and are proposed ahead of the commands. */
   readonly caller?: Caller
   /**
-   * Called when the operation is applied. `outcome` is a command's outcome, or undefined if its session has expired.
-   * `session` is the newest session, which this operation may have opened.
+   * Called when the operation is applied. A member numbers its commands within a _session_, so that a repeated command
+   * is applied only once. `outcome` is a command's outcome, or undefined if its session has expired. `session` is the
+   * ID of the newest session, from which the caller of an operation that opens one learns its own.
    */
   applied(outcome: Outcome | undefined, session: number): void
   /** Called when the state is recent enough for the linearizable read. */
@@ -20,19 +21,28 @@ export interface MachineContext {
 }
 
 export const stoppedError = (): Failure => new Unknown('this member has stopped', { code: 'stopping' })
+
+/** The entry is not applied again, because the storage's files already contain it. So its outcome is not at hand. */
 export const alreadyAppliedError = (): Failure =>
   new Unknown('the command was applied before this member’s state was replaced', { code: 'timeout' })
+
+/** A repeated call normally gets the stored outcome of the first. This is for one whose outcome cannot be trusted. */
 export const unverifiedError = (): Failure =>
   new Unknown(
     'the command may have been applied: this member no longer knows its outcome, or a faulty member has used the client’s ID',
     { code: 'forgotten' },
   )
+
+/** The entry was skipped by the filter that checks entries in a Byzantine cluster. */
 export const refusedError = (): Failure =>
   new Rejected('this member has too many sessions, or another member does not support its operation', {
     code: 'overloaded',
   })
 
-/** Fails the callers of operations that will not be performed. Returns false, which means that no step is left. */
+/**
+ * Fails the callers of operations that will not be performed. It returns false so that `applyInSteps`, whose result
+ * says whether more steps follow, can end with `return failAll(…)`.
+ */
 export function failAll(contexts: readonly MachineContext[] | undefined, failure: () => Failure): false {
   for (const context of contexts ?? []) context.failed(failure())
   return false

@@ -99,7 +99,8 @@ test('reads and writes during a long deletion come after it, and the members agr
   // The read may come before or after the second put, but finds none of the deleted keys.
   expect(cluster.responses.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
 
-  // `hashKv(0)` starts to hash a store at its current revision, or returns an error.
+  // Wait until all stores have the same hash, and so the same history. Only the two new keys are left in them.
+  // `hashKv(0)` returns either an error, or an object whose `finish` computes the hash at the current revision.
   const hashes = (): unknown[] =>
     nodes.map((id) => {
       const hashing = cluster.machines.get(id)?.store.hashKv(0)

@@ -40,7 +40,7 @@ function copyDisk(cluster: TallyCluster, id: NodeId): { disk: VirtualDisk; finis
 
 /**
  * Reads a copy of a stopped member's files, and applies the log as far as it goes. `committed` has the values up to the
- * recorded commit index, and `all` includes the later ones.
+ * recorded commit index (`decided`), and `all` includes the later ones. `parts` supplies the engine and its codec.
  */
 function salvage(
   cluster: TallyCluster,
@@ -74,6 +74,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const cluster = startWithWrites(engine, 50)
     cluster.run(500)
 
+    // The isolated leader stores the number 51, but cannot commit it. `act` runs a call as an event of that member.
     const id = cluster.leader() ?? ''
     cluster.isolate(id)
     cluster.act(id, () => void cluster.startPut(id, 51))
@@ -87,6 +88,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
       damage: [],
       omitted: 0,
     })
+    // The first numbers came from a snapshot, and only the later ones from the log.
     expect(salvaged.snapshotIndex).toBeGreaterThan(0)
 
     cluster.start(id)
@@ -101,12 +103,12 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
 
     const { disk } = cluster.node('a')
     const journal = present(disk.files.get('journal-0000000001'), 'a journal').bytes
-    // The fourth write is stored as its length and its value. Both are 4, and take four bytes each. The search begins
-    // after the head of the journal's file.
+    // Damage the fourth write. It is stored as its length and its value, which are both 4, and take four bytes each.
+    // Search for those and the zero byte that follows, after the head of the journal's file.
     const headBytes = 4096
-    const fourthWrite = Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), headBytes)
-    const writeBytes = 8
-    disk.corrupt('journal-0000000001', fourthWrite, writeBytes)
+    const fourthWrite = [4, 0, 0, 0, 4, 0, 0, 0]
+    const offset = Buffer.from(journal).indexOf(Buffer.of(...fourthWrite, 0), headBytes)
+    disk.corrupt('journal-0000000001', offset, fourthWrite.length)
 
     const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['the journal has lost records that were synced'])
@@ -131,6 +133,8 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
   })
 })
 
+// A member is under repair while it fetches lost records from its peers. The salvage of such a PBFT member stops at the
+// journal's first hole. If there is no hole, it must not cut anything off.
 test('a PBFT member that is under repair, but whose journal has no hole, is salvaged up to its last record', () => {
   const cluster = startWithWrites('pbft', 3)
   cluster.run(500)

@@ -9,6 +9,7 @@ import { toggleRule } from './moves.ts'
 test('a violation names a membership without the members’ metadata', async () => {
   const { record } = (await openRun('#s=joint-consensus&run=broken&t=1509')).player
 
+  // The violation is about a membership entry. The message lists only its voters, and not what else it stores on them.
   expect(record.violation?.message).toBe('c leads term 2 without the term 1 membership (voters a b c), committed at 2')
 })
 

@@ -62,10 +62,11 @@ export class PeerWatch {
     const interval = now - peer.arrivals.last
     if (interval < expected / 2) return
 
-    // An outage is recorded as `cappedInterval` at most. But `arrived` takes no interval: it records the time from
-    // `arrivals.last` until now. So `later` first moves `arrivals.last` forward, to `cappedInterval` before now.
+    // `arrived` records the interval from `arrivals.last` until now. To record less than that after an outage, first
+    // move the history `later` by the excess.
     const cappedInterval = Math.min(interval, outageHeartbeats * expected)
-    const shifted = later(peer.arrivals, now - cappedInterval - peer.arrivals.last)
+    const excess = now - cappedInterval - peer.arrivals.last
+    const shifted = later(peer.arrivals, excess)
     // The detector would ignore the interval of a peer that has restarted.
     const hasRestarted = false
     peer.arrivals = arrived(shifted, now, hasRestarted, this.options)

@@ -2,25 +2,30 @@ import { assert } from 'synod/internal/core'
 import { Pace } from 'synod/internal/store'
 import type { KeyValue, RangeRequest, RangeResult, Steps, Store, StoreError, UnreadPairs } from 'synod/internal/store'
 
-/** Reads a range in steps. Unlike KV/Range, it stops at the request's limit, without counting the keys that follow. */
+/**
+ * Reads a range in steps. Each `yield` ends a step, and lets other calls be served. Unlike etcd's call KV/Range, this
+ * stops at the request's limit, without counting the keys that follow.
+ */
 export function* readUpToLimit(store: Store, request: RangeRequest): Steps<RangeResult | StoreError> {
   // `pace` measures the work, and says when a step is full.
   const pace = new Pace()
 
-  // The store reads a single key at once. For a range of keys, it returns a result without key-value pairs, and passes
-  // an object to `readLater` from which they can be read. That happens at most once, so the list has at most one item.
-  const unread: UnreadPairs[] = []
-  const lateReader = { readLater: (_: unknown, pairs: UnreadPairs) => unread.push(pairs) }
+  // First, start the read. A single key is in the result at once. For a range of keys, the result has no key-value
+  // pairs yet, and the store calls `readLater`, once, with an object from which they can be read.
+  const deferred: { pairs?: UnreadPairs } = {}
+  const lateReader = {
+    readLater: (_: unknown, pairs: UnreadPairs): void => {
+      deferred.pairs = pairs
+    },
+  }
   const pairsMax = Infinity
   const result = yield* store.readInSteps(request, pairsMax, lateReader, pace)
-
-  // Each of these steps appends pairs to `kvs`.
-  const kvs: KeyValue[] = []
-  const steps = unread[0]?.read(kvs, pace)
   assert(result.type !== 'txn', 'a range has the result of a range')
-  // A single key or an error leaves nothing more to read.
-  if (steps === undefined || result.type === 'error') return result
+  if (result.type === 'error' || deferred.pairs === undefined) return result
 
+  // Then read the pairs. Each step appends some to `kvs`. A limit of 0 means that there is none.
+  const kvs: KeyValue[] = []
+  const steps = deferred.pairs.read(kvs, pace)
   let step = steps.next()
   while (step.done !== true) {
     if (request.limit > 0 && kvs.length === request.limit) return { ...result, kvs }

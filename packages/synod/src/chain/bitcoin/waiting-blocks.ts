@@ -5,6 +5,8 @@ import { InvalidHeader, type HeaderTree } from './header-tree.ts'
 
 // Bitcoin Core stores blocks in the order in which it downloaded them, so a block may precede its parent. Such a block
 // waits here until it can be added to a segment, which is a connected piece of the chain.
+//
+// `withPosition(position, check)` runs a check, and adds the block's place in its file to any error that it throws.
 
 /** The parts of a block that are kept until its parent is read. */
 export interface WaitingBlock {
@@ -53,11 +55,13 @@ export class WaitingBlocks {
    * block's parent.
    */
   tryToLink(segment: HeaderTree, block: WaitingBlock): boolean {
-    if (!tryToAddHeader(segment, block)) return false
+    const hasParent = tryToAddHeader(segment, block)
+    if (!hasParent) return false
 
-    // The header was added only to learn whether its parent is there. Adding it again below is harmless. The blocks
-    // that waited for any of the added ones are now in the segment, so they leave the list.
-    for (const linkedHash of this.addWithDescendants(segment, block)) this.byParent.delete(linkedHash)
+    // This adds the block's header a second time, which the segment ignores.
+    const linkedHashes = this.addWithDescendants(segment, block)
+    // The children of every linked block are linked too, so they no longer wait.
+    for (const parentHash of linkedHashes) this.byParent.delete(parentHash)
     return true
   }
 
@@ -70,6 +74,7 @@ export class WaitingBlocks {
     const ready = [first]
     for (const { hash, header, coinbase, position } of ready) {
       const { height } = withPosition(position, () => segment.add(header))
+      // A segment that begins in the middle of the chain may not know its heights.
       if (segment.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, segment.network))
       ready.push(...(this.byParent.get(hash) ?? []))
     }

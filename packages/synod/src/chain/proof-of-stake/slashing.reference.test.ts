@@ -4,8 +4,12 @@ import { expect, inject, test } from 'vitest'
 import { judgeVote } from './signing-guard.ts'
 import { evidenceAgainst, type CastVote, type Span } from './slashing.ts'
 
-// Goal: slashing detection and protection match Lighthouse's tests. Method: its 12 and 22 cases, as data.
+// A validator is slashed (loses stake) if it signs two conflicting votes. These tests run the test cases of Lighthouse,
+// an Ethereum client: 12 for detecting such votes, and 22 for the guard that keeps a validator from signing them.
+//
+// A vote leads from the epoch `source` to the epoch `target`, and is for the block `root`.
 
+/** Where the test setup has put Lighthouse's cases, as JSON files. */
 const folder = join(inject('published')['slashing'] ?? '', 'slashing')
 
 function read(name: string): unknown {

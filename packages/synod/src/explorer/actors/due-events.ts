@@ -1,6 +1,7 @@
 // A liveness check considers only fair runs. An event is _due_ if a fair run cannot postpone it forever.
 //
-// A _component_ is the ID of one node's state, and an _envelope_ is the ID of a message.
+// A _component_ is the ID of one node's state, and an _envelope_ is the ID of a message. A _local event_ is any event
+// at a node other than a delivery, such as a timeout. A _transition_ is one possible result of an event.
 
 import { eventId, eventKind } from './event-ids.ts'
 import type { EnvironmentOf, Participant } from './system.ts'
@@ -12,7 +13,7 @@ interface StateParts {
   readonly components: readonly number[]
   /** The envelopes that the network may deliver next. */
   readonly deliverable: readonly number[]
-  /** How much of the budget for limited events has been used. */
+  /** A run may have only a limited number of some events, such as client inputs. This counts those that it has had. */
   readonly spent: number
 }
 
@@ -46,15 +47,17 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
   component: number,
   spent: number,
 ): number[] {
-  const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number, counter }) => {
-    const { type } = transitions.localEvent(number).event
+  const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number: localEvent, counter }) => {
+    const { type } = transitions.localEvent(localEvent).event
+    // An input is due until the run has had as many as its `counter` allows.
     if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
     return type === 'sync' || type === 'restart'
   })
+  const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map((event) => event.number)]
 
-  // An event that may have no effect (`idle`) is not due, because a fair run could repeat it forever in the same state.
-  const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map(({ number }) => number)]
-  return candidates.filter(
-    (localEvent) => !transitions.localTransitions(component, localEvent).some(({ idle }) => idle),
-  )
+  // An event that may have no effect is not due, because a fair run could repeat it forever in the same state.
+  return candidates.filter((localEvent) => {
+    const mayHaveNoEffect = transitions.localTransitions(component, localEvent).some(({ idle }) => idle)
+    return !mayHaveNoEffect
+  })
 }

@@ -9,8 +9,9 @@ import { noEarlySuspicion } from './early-suspicions.ts'
 // keeps up and connected once the faults have ended.
 
 /**
- * Adds the checks of completeness and accuracy to a subject. They need to know which processes really run, which only
- * `stage`, the simulator's view of a run, can tell. So they are added in `play`, which sets up one run.
+ * Adds the checks of completeness and accuracy to a subject, which is the simulator's system under test. They need to
+ * know which processes really run, which only `stage`, the simulator's view of a run, can tell. So they are added in
+ * `play`, which sets up one run from its `plan` of settings and faults.
  */
 export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
   return {
@@ -18,8 +19,9 @@ export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simu
     play(plan, stage) {
       const checker = new ClassChecker(plan, stage)
       const run = subject.play(plan, stage)
-      // Only the accrual detector has intervals to check. `detectorSubject` includes that detector in some of its runs,
-      // and the invariant does nothing in the others. The subject for P never includes it.
+
+      // `recentIntervals` checks the accrual detector's record of heartbeats, and does nothing for other detectors. The
+      // perfect detector has a subject of its own, which never runs the accrual detector, and so omits the invariant.
       const accrualInvariants = checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]
       const clockOf = (id: NodeId): Milliseconds => stage.world.node(id).clock.now()
 
@@ -35,8 +37,8 @@ export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simu
         settled: (core: readonly NodeId[]) => {
           if (!checker.settled(core, run)) return false
 
-          // Next, the simulator heals everything, and continues the run for `calmTime`. The probe uses that time to
-          // check how fast a crash is detected.
+          // Next, the simulator heals everything, and continues for `run.calmTime`. The checker's `probe` measures how
+          // fast a crash is detected during that time, and returns how long it needs.
           const calmTime = checker.probe.schedule(core)
           Object.assign(run, { calmTime })
           return true
@@ -46,6 +48,7 @@ export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simu
           if (run.node(id) === undefined) return 'suspects nobody yet'
           return `suspects ${checker.currentSuspicions(id).join(', ') || 'nobody'}`
         },
+        // The measurements for the run's report, such as detection times.
         figures: () => checker.quality.figures(checker.name),
       })
     },

@@ -39,7 +39,9 @@ export const detectorSubject: Subject<Simulated, Node> = withClassChecks(
     name: 'failure-detectors',
     make: makeNode,
     codec: detectorCodec,
+    // Each run draws its number of processes from this list, so 3 is twice as likely as the others.
     sizes: [2, 3, 3, 4, 5],
+    // The time scale of the faults, in milliseconds.
     pace,
     settings: (stream: RandomState) => pick(stream, detectorSettings),
     invariants: detectorInvariants,
@@ -62,7 +64,7 @@ export const perfectDetectorSubject: Subject<Simulated, Node> = withClassChecks(
     invariants: detectorInvariants,
     // P never withdraws a suspicion, and no process restarts, so only this goal is required.
     situations: [somebodyIsSuspected],
-    // The core consists of all processes that have not crashed.
+    // Once the faults have ended, the checks apply to all processes that have not crashed, and not just to a majority.
     quorum: 'all that work',
     recovers: false,
     faults: ['crash', 'loss', 'duplication'],

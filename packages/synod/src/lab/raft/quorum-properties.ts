@@ -9,7 +9,10 @@ import type { EnginePast } from '../log-engine/model/engine-past.ts'
 // While the voters change, a membership is "joint". It then has two halves, the new `voters` and the `outgoing` ones,
 // and a quorum needs a majority of each. "Ongaro" is his dissertation, "Consensus: Bridging Theory and Practice".
 
-/** One global state of the search: all servers, and the history that led there. */
+/**
+ * One global state of the search: all servers, and the history that led there. Each server has a `state` in memory, and
+ * a `durable` one, which is what it would find on its disk after a crash.
+ */
 export type GlobalState = Situation<RaftState, EnginePast>
 
 /** Returns the membership that is in force at this log index. */
@@ -64,9 +67,11 @@ function changedWithoutQuorum(
   nodes: GlobalState['nodes'],
 ): string | undefined {
   const logged = state.memberships.findLast(({ index }) => index <= state.commitIndex)
+  // A snapshot has replaced the entries up to `compacted.index`, so there is no entry to compare for those.
   if (logged === undefined || logged.index <= state.compacted.index) return undefined
 
   const { index, membership } = logged
+  // A disk has the entry either in its snapshot, or in its log, where the same index and term mean the same entry.
   const hasEntry = ({ durable }: SituationNode<RaftState>): boolean =>
     index <= durable.compacted.index || termAt(durable, index) === termAt(state, index)
   const holders = nodes.filter(hasEntry).map((node) => node.id)

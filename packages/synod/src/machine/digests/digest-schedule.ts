@@ -40,14 +40,20 @@ export function addReport(schedule: DigestSchedule, report: Digest, commands: nu
   if (reports.some(({ member, index }) => member === report.member && index === report.index)) return
 
   // Only the reports for the two newest indexes are kept, so a report for an older index is ignored.
-  const indexes = [...new Set(reports.map(({ index }) => index))].toSorted((a, b) => b - a)
-  const secondNewest = indexes[1]
+  const newestFirst = [...new Set(reports.map(({ index }) => index))].toSorted((a, b) => b - a)
+  const secondNewest = newestFirst[1]
   if (secondNewest !== undefined && report.index < secondNewest) return
 
-  // The larger the state, the later the next digest is due.
-  const isNewIndex = !indexes.includes(report.index)
-  if (isNewIndex) schedule.next = Math.max(schedule.next, commands + Math.ceil(report.length / lengthPerCommand))
+  let keptIndexes = newestFirst
+  const isFirstForItsIndex = !newestFirst.includes(report.index)
+  if (isFirstForItsIndex) {
+    // The new index displaces the older of the two.
+    keptIndexes = [report.index, ...newestFirst].slice(0, 2)
 
-  const kept = isNewIndex ? [report.index, ...indexes].slice(0, 2) : indexes
-  schedule.reports = [...reports.filter(({ index }) => kept.includes(index)), report]
+    // The larger the state, the later the next digest is due.
+    const serializedStateLength = report.length
+    schedule.next = Math.max(schedule.next, commands + Math.ceil(serializedStateLength / lengthPerCommand))
+  }
+
+  schedule.reports = [...reports.filter(({ index }) => keptIndexes.includes(index)), report]
 }

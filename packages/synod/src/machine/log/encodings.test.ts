@@ -13,7 +13,10 @@ import { readUntrustedEntry } from './untrusted-entry.ts'
 /** The text of a _rich_ value, which is one that JSON cannot carry. This one is the bigint 1. */
 const richText = '~["n","1"]'
 
-/** Operations whose encoding differs between levels 1 and 2. */
+/**
+ * One operation of each kind whose encoding differs between levels 1 and 2. What they do is of no concern here. Their
+ * fields are set, including a command's flags `isStrict` and `isAmongDialects`, to show that none is lost.
+ */
 const operations: Operation[] = [
   commandWith({ text: '1', isStrict: true }),
   commandWith({ text: richText, isStrict: true, isAmongDialects: true, time: 5 }),
@@ -30,6 +33,10 @@ test.each(operations)('$type is read back alike from the encodings of levels 1 a
 })
 
 // Under PBFT, an entry may come from a faulty member. If `readUntrustedEntry` throws `Malformed`, the entry is skipped.
+// All members must skip the same entries, so it refuses whatever an earlier build in the cluster could not read.
+//
+// Its second argument describes the cluster: the `rules` of its level, the `version` of the user's machine, and whether
+// all members can read strict commands and rich values (`allKnowStrict`). Here, only the level can cause a refusal.
 test.each(operations)(
   'under PBFT, the plain encoding of $type is skipped before level 2, as earlier builds do',
   (operation) => {
@@ -42,7 +49,8 @@ test.each(operations)(
 )
 
 test('a space before a rich value stays invalid, as it is for earlier builds', () => {
-  // At level 1, a leading space is a flag of the command. No writer puts it before a rich value.
+  // At level 1, a command's flag is encoded as a space before its JSON text. No correct member puts that space before a
+  // rich value, but a faulty one could. If this release accepted that, it would apply an entry that earlier builds skip.
   const entry = entryAt(1, commandWith({ text: ` ${richText}` }))
 
   expect(() => readUntrustedEntry(entry, { rules: rulesAt(1), version: 0, allKnowStrict: true })).toThrow(Malformed)

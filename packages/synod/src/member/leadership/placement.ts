@@ -27,7 +27,10 @@ const waitForBetter = 10
 /** How far this leader has got in passing on its leadership. `startedAtCheck` is its `tenure` at the start. */
 type Move =
   | { readonly type: 'none' }
-  /** The successor was asked to prove its health. By the deadline, it must respond, and have applied `index`. */
+  /**
+   * The successor (`to`) was asked to prove its health. By the deadline, it must respond to the query with the number
+   * `survey`, and have applied the log up to `index`.
+   */
   | Readonly<{ type: 'surveying'; to: NodeId; survey: number; index: Index; deadline: Milliseconds }>
   /** The successor has passed the survey, and was asked to take over. */
   | Readonly<{ type: 'transferring'; to: NodeId; startedAtCheck: number }>
@@ -151,7 +154,8 @@ export class Placement {
     const to = this.chooseSuccessor()
     if (to === undefined) return
 
-    // Writes pause during a transfer, so first make sure that the successor has not failed since its last report.
+    // Writes pause during a transfer, so first make sure that the successor has not failed since its last report. It
+    // need only reach the commit index of a moment ago (`recentCommit`), because under load it always lags a little.
     const survey = this.core.sequences.take()
     this.move = { type: 'surveying', to, survey, index: handover.recentCommit, deadline: now + handover.timeout }
     health.ask(to, survey)
@@ -176,6 +180,7 @@ export class Placement {
     const { move, health } = this
     if (move.type !== 'surveying' || health.awaits(move.to, move.survey)) return
 
+    // No response is awaited any more. Unless the successor is ready, and is still the best choice, the move ends here.
     const { to, index, deadline } = move
     const { clock, log } = this.core.ports
     this.move = none

@@ -92,9 +92,11 @@ test('a membership takes effect when it is appended, and is undone when its entr
   const membership = simpleMembership(['a', 'b', 'c', 'd'])
   const append = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
 
+  // As the leader of term 1, a sends a new membership at index 2. b uses it although it is not committed.
   world.raft('b').receive({ ...append, term: 1, entries: [{ term: 1 }, { term: 1, membership }] }, 'a')
   expect(world.raft('b').status.membership).toEqual(membership)
 
+  // The leader of term 2, c, has another entry at index 2, which replaces the membership.
   world.raft('b').receive({ ...append, term: 2, entries: [{ term: 1 }, { term: 2 }] }, 'c')
   expect(world.raft('b').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
 })

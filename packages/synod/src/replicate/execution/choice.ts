@@ -13,6 +13,10 @@ const anyMemberHasOption = perMembership((membership: Membership) =>
 
 interface ChoiceParts {
   readonly member: Pick<LocalMember, 'status'>
+  /**
+   * `rules` has the features of Synod that the cluster has turned on. `version` is that of the user's machine, and
+   * `commands` counts the commands that it has applied. `recorder` exists if its storage can record a command's writes.
+   */
   readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder'>
   /** The commands that the user's machine declares. Undefined if the machine has a single `apply` function instead. */
   readonly handlers: Handlers | undefined
@@ -41,11 +45,14 @@ export class ExecutionChoice {
 
   get current(): Execution {
     const { onEveryMember, onLeader } = this.parts
-    if (onLeader === undefined || !this.isLeaderRequested || !this.canVersionRunOnLeader) return onEveryMember
-    if (!this.mustKeepRunningEverywhere) return onLeader
+    const shouldRunOnLeader = onLeader !== undefined && this.isLeaderRequested && this.canVersionRunOnLeader
+    if (!shouldRunOnLeader) return onEveryMember
 
-    this.warnOnce()
-    return onEveryMember
+    if (this.mustKeepRunningEverywhere) {
+      this.warnOnce()
+      return onEveryMember
+    }
+    return onLeader
   }
 
   /**
@@ -72,11 +79,12 @@ export class ExecutionChoice {
 
   /**
    * Whether commands must stay on every member for now, despite the option. They can run on the leader only once the
-   * upgrade to this release of Synod is finalized. Until then, they either run on every member, or wait.
+   * upgrade to this release of Synod is finalized. Until then, there are two cases:
    *
-   * They run on every member if they have done so before, as when one deployment brings both this release and the
-   * option. They wait (in `onLeader`) if the cluster is new, or if the operator holds the upgrade. Such commands may
-   * have been written for the leader alone, and be unfit to run on every member.
+   * - The cluster has run commands on every member before, as when one deployment brings both this release and the
+   *   option. It continues to do so, and the result is true.
+   * - The cluster is new, or the operator holds the upgrade. Its commands may have been written for the leader alone,
+   *   and be unfit to run on every member. The result is false, and `onLeader` makes them wait for the upgrade.
    */
   private get mustKeepRunningEverywhere(): boolean {
     const { machine, handlers, holdUpgrade } = this.parts
@@ -84,6 +92,7 @@ export class ExecutionChoice {
     // The hold counts only if this member's own machine has the option. A member without the option is about to be
     // redeployed, and its new settings may not have the hold.
     const isHeld = holdUpgrade && handlers?.runsOnLeader === true
+    // Finalizing the upgrade turns on the rule `runs`, which allows the leader's runs of commands in the log.
     const isFinalized = machine.rules.runs
     const hasRunCommands = machine.commands > 0
     return !isFinalized && hasRunCommands && !isHeld

@@ -10,14 +10,21 @@ import type { PeerTls } from './tls-settings.ts'
 
 /** Returns why a certificate cannot belong to any member (a client's, for example), or undefined if it can. */
 export function certificateProblem(certificate: X509Certificate, tls: PeerTls): string | undefined {
-  if (memberNamesIn(certificate).length > 0) return tls.refuses(certificate)
+  // `tls.refuses` is the last check for any certificate. It returns a further reason to refuse it, or undefined.
+  const namesMember = memberNamesIn(certificate).length > 0
+  if (namesMember) return tls.refuses(certificate)
 
+  // etcd's certificates name only hosts. They are accepted only with the setting `identifiesByHost`.
   if (tls.identifiesByHost !== true)
     return 'its certificate names no member: create a member certificate with `synod certificates create`'
+
+  // Such a certificate must be valid for both servers and clients, which tells it from a mere client's. The setting
+  // `acceptsOneUsage` drops this rule, for deployments that keep clients out in another way.
   if (tls.acceptsOneUsage !== true && !isForServersAndClients(certificate))
     return 'its certificate is not a peer certificate, which has the extended key usages serverAuth and clientAuth'
-  if (!alternativeNames(certificate).some((entry) => /^(DNS|IP Address):/.test(entry)))
-    return 'its certificate names neither a member nor a host'
+
+  const namesHost = alternativeNames(certificate).some((entry) => /^(DNS|IP Address):/.test(entry))
+  if (!namesHost) return 'its certificate names neither a member nor a host'
   return tls.refuses(certificate)
 }
 
@@ -36,6 +43,7 @@ function isForServersAndClients(certificate: X509Certificate): boolean {
  * member the peer is, so it can be used before the peer has claimed an ID.
  */
 export function membershipProblem(socket: Socket, tls: PeerTls): string | undefined {
+  // With this setting, TLS only encrypts, and no certificate is verified.
   if (tls.trustsAnybody === true) return undefined
 
   const certificate = certificateOf(socket)

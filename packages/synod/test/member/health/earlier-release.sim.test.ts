@@ -3,7 +3,8 @@ import { Member } from '../../../src/member/index.ts'
 import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts'
 
 // Members of an earlier release send no health reports. The others still notice whether such a member is up, and can
-// still change the membership. A test imitates that release by leaving the field `lastSeen` out of the handshakes.
+// still change the membership. They recognize that release by its handshake, which lacks the field `lastSeen`. So a
+// test imitates it by making the method `Member.lastSeen`, which supplies that field, return undefined.
 //
 // A new cluster is already running, and has the leader `leaderId`. `healthSeenBy(id)` returns that member's view: the
 // number of further failures that the cluster can survive (`tolerance`), and the condition of each unhealthy member. A
@@ -20,7 +21,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.run(5 * electionTimeout)
     for (const id of [dead, restarting]) cluster.kill(id)
 
-    // The removal is requested while both followers are down.
+    // The removal is requested while both followers are down, and needs the restarting one for its quorum. The leader
+    // must see that this member is back, even if it sends no health report.
     let outcome: unknown
     cluster.present(leader).change([{ type: 'remove', id: dead }], (result) => (outcome = result))
     cluster.run(electionTimeout / 3)
@@ -46,8 +48,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
       for (const id of [leader, follower]) expect(cluster.healthSeenBy(id)).toEqual(view)
     }
 
+    // Without reports, its condition is unknown, but it counts as up.
     expectViewSoon({ tolerance: 1, [old]: 'unknown' })
 
+    // To its peers, an isolated member looks like one that hangs.
     cluster.isolate(old)
     expectViewSoon({ tolerance: 0, [old]: 'unreachable' })
 

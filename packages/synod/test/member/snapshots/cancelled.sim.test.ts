@@ -7,8 +7,11 @@ import { LoneSnapshots } from '../../fixtures/member/lone-snapshots.ts'
 
 // A member cancels a snapshot of its own when a peer's snapshot replaces its state. The disk operations that are still
 // in flight must not damage the next snapshot.
+//
+// Every snapshot is written to the same temporary file, which is then synced and renamed. A rename that has been set in
+// motion cannot be cancelled. If the next snapshot began before it had finished, it would move that snapshot's file.
 
-/** The snapshots of a single member, on a disk with slow syncs. */
+/** The snapshots of a single member, on a disk where a sync takes 50 ms, and any other operation 1 ms. */
 class SnapshotBench {
   /** The indexes of the completed snapshots. */
   readonly taken: Index[] = []
@@ -35,7 +38,7 @@ class SnapshotBench {
     })
   }
 
-  /** Takes a snapshot as soon as one is due, as log compaction does. */
+  /** Takes a snapshot as soon as one is `due`. With a limit of one entry, it is due whenever the taker is not busy. */
   take(index: Index): void {
     const { taker } = this.snapshots
     // The log has grown by `index` entries and no bytes, and the limits apply in full.
@@ -45,6 +48,7 @@ class SnapshotBench {
     else this.schedule.after(1, () => this.take(index))
   }
 
+  /** Reads a snapshot back from the disk, and returns its description or the error. */
   load(index: Index): unknown {
     let found: unknown
     this.snapshots.store.load({ index, term: 1, membership: simpleMembership(['a']) }, (outcome) => (found = outcome))
@@ -64,7 +68,8 @@ describe('a snapshot', () => {
     const bench = new SnapshotBench()
     bench.take(100)
 
-    // The file is written and being synced when the leader's snapshot replaces the state.
+    // After 10 ms, the file is complete, and its rename only waits for the slow sync. Cancel it now, and ask for
+    // another snapshot at once.
     bench.run(10)
     bench.snapshots.taker.cancel()
     bench.take(300)

@@ -4,12 +4,13 @@ import type { Phrase } from '../../recording/phrase.ts'
 import { Words } from '../../view/words.tsx'
 import type { PictureProps } from '../picture.ts'
 
-// What the views of the playground's FLP picture share. Each configuration is drawn in one of three columns, called
-// zones: `only-0` if it is 0-valent, `both` if it is bivalent, and `only-1` if it is 1-valent. A zone is a CSS class.
+// Shared parts of the playground's picture of the FLP impossibility result. The picture shows _configurations_, which
+// are states of the whole system. Each is drawn in one of three columns, called _zones_, by the values that can still
+// be decided from it: `only-0`, `both` or `only-1`. A zone's name is its CSS class.
 
-/** In a view's props, `at` is a whole step of the run. */
+/** The props of any picture, except that the current moment, `at`, counts the run's steps, and is an integer. */
 export interface ViewProps extends PictureProps {
-  /** The adversary that keeps the run bivalent. */
+  /** The adversary that orders the events so that both values always remain possible. */
   readonly scheduler: ValenceScheduler
 }
 

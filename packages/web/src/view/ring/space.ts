@@ -28,10 +28,17 @@ export class Space {
 
   /** Estimates the size of a text, because pictures are laid out without measuring. It assumes a wide font. */
   sizeOf(lines: readonly string[]): Size {
-    // A character is taken as 0.66 em wide, and a narrow one as 45% less.
+    // A character is taken as 0.66 em wide, and a narrow one, such as "i" or ".", as 45% less.
+    const characterWidth = 0.66 * this.fontSize
     const narrowCount = (line: string): number => line.replaceAll(/[^ .,:filrt]/g, '').length
-    const longest = Math.max(...lines.map((line) => line.length - 0.45 * narrowCount(line)))
-    return { width: 0.66 * this.fontSize * longest + 8, height: (this.fontSize + 3) * lines.length + 2 }
+    const charactersMax = Math.max(...lines.map((line) => line.length - 0.45 * narrowCount(line)))
+
+    const lineHeight = this.fontSize + 3
+    const padding = { width: 8, height: 2 }
+    return {
+      width: characterWidth * charactersMax + padding.width,
+      height: lineHeight * lines.length + padding.height,
+    }
   }
 
   /** Marks a box as taken, and returns it. */
@@ -60,7 +67,8 @@ export class Space {
 
   /** Whether a box overlaps no taken one, and lies within the bounds. Both tests allow 1 square unit for rounding. */
   private isFree(box: Box): boolean {
-    return coveredArea(box, this.taken) < 1 && overlap(box, this.bounds) > box.width * box.height - 1
+    const coversNothing = coveredArea(box, this.taken) < 1
+    return coversNothing && overlap(box, this.bounds) > box.width * box.height - 1
   }
 
   /**

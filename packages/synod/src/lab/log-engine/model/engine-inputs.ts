@@ -50,7 +50,8 @@ function demote(id: NodeId): MembershipChange {
 /** Returns the inputs of a search. Each has a name for the trace, and a `call` that makes the request of an engine. */
 export function engineInputs(nodes: readonly NodeId[], inputs: EngineInputs): Input<ModeledEngine>[] {
   const { proposals = 0, reads = 0, followerReads = 0, transfers = 0, change = 0 } = inputs
-  const changeRequests = changes[change - 1]?.steps(nodes) ?? []
+  const chosenChange = change === 0 ? undefined : changes[change - 1]
+  const changeRequests = chosenChange?.steps(nodes) ?? []
 
   return [
     ...times(proposals, (i) => ({ name: `propose ${i}`, call: (engine) => void engine.propose(commandNumbered(i)) })),
@@ -90,7 +91,7 @@ function read(engine: ModeledEngine, id: ReadId): void {
  * starts a read of its own, which `read` above covers.
  */
 function readAtFollower({ status, env }: ModeledEngine): void {
-  // A real follower asks under the same conditions (`Reads.flush`).
+  // Like a real follower, it asks only if it knows a leader, and is not fetching lost records (`repairing`).
   if (status.leading || status.leader === undefined || status.repairing) return
   env.askedLeader?.(status.leader, status.term)
 }

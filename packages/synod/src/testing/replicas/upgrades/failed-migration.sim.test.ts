@@ -15,10 +15,12 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 //
 // `v0` keeps a list of its commands, and `v1` migrates that list to the field `migrated`. Each replies with its name.
 // `replicas.deploy(member, code)` kills a member and starts it with that code. `upgrade()` deploys the option `machine`
-// on all members, and waits for the switch.
+// on all members, and waits until the cluster has switched to its version. `calm` means one run without random faults.
+// `expectAfterHealing` brings all members up, and checks the version and the state of each.
 
 /** Counts the attempts of `brokenV1` to migrate. */
 let failedMigrations = 0
+/** The same `definition` as `v1`, but with a migration that throws. */
 const brokenV1 = versioned({
   ...definition,
   previous: v0,
