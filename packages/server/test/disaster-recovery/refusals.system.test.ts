@@ -12,6 +12,8 @@ import { runHere, type Ended } from '../fixtures/processes.ts'
 
 // There are two ways to recover from the data directory of one surviving member: `synod snapshot save --data-dir`, and
 // a _forced start_ with `--force-new-cluster`. Both refuse an unsuitable directory, and say why.
+//
+// `stoppedClusterWithThreeKeys` writes the keys a, b and c, at the revisions 2, 3 and 4, and stops its members.
 
 /** Runs `synod snapshot save` on a data directory. */
 async function saveFrom(dataDir: string, ...extraFlags: string[]): Promise<Ended> {
@@ -91,5 +93,6 @@ test('a forced start refuses the name of another member', async () => {
   renameSync(survivor.directory, other.directory)
 
   await expect(other.start({ ...other.flags, ...forceFlag })).rejects.toThrow(/has the data of member m1.*--name is m2/)
+  // A forced start moves the old cluster's files into a subdirectory. This one has stopped before that.
   expect(oldClusterDirectories(other)).toEqual([])
 })

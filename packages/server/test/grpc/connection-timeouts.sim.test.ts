@@ -17,6 +17,7 @@ const noFlags = 0
 
 test('a client that reads nothing while its socket is full is disconnected', () =>
   simulate(async () => {
+    // With 64 KiB unsent, the socket counts as full, and may stay so for 300 ms. At 1 MiB, the server stops reading.
     const stalling = { backlogBytesMax: 64 * 1024, unsentBytesMax: 1024 * 1024, stallTimeoutMs: 300 }
     const failedPrecondition = 9
     const fail = { unary: (call: Unary) => call.fail(failedPrecondition, 'x'.repeat(500)) }
@@ -24,7 +25,7 @@ test('a client that reads nothing while its socket is full is disconnected', () 
     const wire = dial(port)
 
     wire.socket.pause()
-    // Each call gets an error of 500 bytes, which is not read.
+    // Each call gets an error of 500 bytes, which is not read. Together they are 5 MB, far above both limits.
     const flood = Array.from({ length: 10_000 }, (_, i) => request(2 * i + 1, '/t.T/Fail'))
     wire.socket.write(Buffer.concat([hello, ...flood]))
 
@@ -36,6 +37,7 @@ test('a client that reads nothing while its socket is full is disconnected', () 
 
 test('cancelling many long-lived calls at once is not a rapid reset', () =>
   simulate(async () => {
+    // A "rapid reset" attack starts calls and cancels them at once. This server allows ten of those per second.
     const { port, calls } = await start({ resetsPerSecondMax: 10 })
     const wire = dial(port)
     const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)

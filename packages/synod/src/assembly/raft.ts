@@ -14,7 +14,9 @@ export const raftEngine: Engine<Message, Durable, RaftState> = {
     const uncommitted = log.slice(commitIndex - compacted.index)
     return uncommitted.flatMap(({ command }) => command ?? [])
   },
-  // Returns the first journal record of a member that is restored from a backup. Its log ends at the snapshot.
+  // For a member that is restored from a backup: returns its snapshot's ID and the first record of its journal, the
+  // `checkpoint`. That record describes a log that ends at the snapshot, and a member that has not voted in its term
+  // and has no lost data to `repair`.
   restored: (snapshot) => {
     const { index, term, membership } = snapshot
     const log = { snapshot, memberships: [{ index, membership }], last: { index, term }, repair: undefined }

@@ -46,7 +46,7 @@ export class ModelStates<Process, Shared, Message> {
 
   /** Returns the array for the state after an action's change. This array is reused too. */
   changed(state: Int32Array, change: Change<Process, Shared, Message>): Int32Array {
-    // Symmetry reduction also interns messages, so `width` may have grown since `next` was last used.
+    // `renamingOfIds` also gives IDs to new messages, so `width` may have grown since `next` was last used.
     if (this.next.length < this.width) this.next = new Int32Array(this.width)
     this.next.set(state)
     this.next.fill(0, state.length)
@@ -90,13 +90,17 @@ export class ModelStates<Process, Shared, Message> {
   private markAsSent(messages: readonly Message[]): void {
     for (const message of messages) {
       const id = this.messages.cachedNumber(message)
+      // The message's bit is number `id % 32` of the integer `id / 32` after the slots.
       const word = this.slotCount + (id >>> 5)
       if (word >= this.next.length) this.next = widened(this.next, word + 1)
       this.next[word] = (this.next[word] ?? 0) | (1 << (id & 31))
     }
   }
 
-  /** Turns a permutation of the processes that works on the model's values into one that works on their IDs. */
+  /**
+   * For symmetry reduction, which treats states as one if they differ only by a renaming of the processes, such as
+   * swapping 0 and 1. Turns a renaming that works on the model's values into one that works on their IDs.
+   */
   renamingOfIds(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
     const { sharedSlot } = this
     return {

@@ -53,6 +53,11 @@ export function versioned<
   definition: VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect>,
 ): StorageMachine<State | OldState, Command, AnswerOf<Result | OldResult>, EffectOf<Result | OldResult> | OldEffect>
 // Keep this overload last. If no overload fits a call, TypeScript explains the mistake only in terms of the last one.
+//
+// Its type parameters are all inferred. `Commands` and `Queries` have the handlers by name, `Inputs` has the schemas of
+// their inputs, and `Internal` names the handlers that clients cannot call. In the result, `CommandIn`, `AnswerIn` and
+// `EffectIn` are the unions of the commands' log entries, results and effects. `Declares` carries the handlers' types
+// to `replicate` and `connect`. As above, the `Old` types add those of the previous version.
 /**
  * Defines a machine with an immutable state, and with declared commands and queries. Each command returns the next
  * state, or a `reply`. `version` defaults to 1.
@@ -102,6 +107,7 @@ export function versioned(
   // A member notices changed code by comparing the source text of `apply` and `migrate`. The generated `apply` has the
   // same text for every machine, so the text of the commands, `handlers.source`, takes its place.
   const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
+  // A `PlainMachine` has the definitions of all versions of a machine with an immutable state, oldest first.
   const newest = { ...definitionOf(definition, version), source }
   return new PlainMachine([...earlier.definitions, newest], handlers)
 }

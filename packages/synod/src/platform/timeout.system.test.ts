@@ -12,7 +12,8 @@ test.each([100, longestDelay, longestDelay + 1, 10 * longestDelay])('a delay of 
   const fired = vi.fn<() => void>()
   startTimeout(fired, delay)
 
-  // The parts of a long delay are rounded down to whole milliseconds.
+  // A long delay is split into parts, at most ten here. Each is rounded down to whole milliseconds, so the timeout may
+  // fire almost 10 ms early.
   vi.advanceTimersByTime(delay - 10)
   expect(fired).not.toHaveBeenCalled()
 

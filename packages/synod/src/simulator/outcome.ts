@@ -5,6 +5,9 @@ import type { Trace } from './trace.ts'
 import type { Deviation } from './virtual/virtual-link.ts'
 
 // What `simulate` returns. The _subject_ is the system under test, and the _plan_ lists a run's operations and faults.
+//
+// After the faults comes the _liveness check_: a quorum of the nodes, the _core_, is healed and must make progress.
+// Some plans then add an _outage_, in which a minority of the nodes has lasting faults.
 
 /** A failed invariant or check. */
 export interface Violation {
@@ -31,7 +34,7 @@ export interface Outcome {
   readonly answers: OutcomeCounts
   /** The number of admin operations with each outcome. */
   readonly errands: OutcomeCounts
-  /** The names of the coverage goals that were reached. */
+  /** The names of the coverage goals that were reached. A goal is a situation that at least some runs should get into. */
   readonly reached: readonly string[]
   /** How often each type of fault took effect, and how often each type of admin operation succeeded. */
   readonly fired: ReadonlyMap<string, number>
@@ -53,6 +56,9 @@ export interface Outcome {
   readonly minority?: readonly NodeId[]
   /** The subject's own measurements of the run. */
   readonly figures: readonly Figure[]
-  /** The invariants and other checks by name, each with whether it was in force, so that it could have failed. */
+  /**
+   * The invariants and other checks, by name. A value is true if the run has reached the situation that the check
+   * examines, so that a bug would have made it fail.
+   */
   readonly checks?: ReadonlyMap<string, boolean>
 }

@@ -5,6 +5,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: in a PBFT cluster, a membership change that waits for the other members' consent does not lose its response
 // when the member ends. Method: only member b consents, and is then stopped or halted after the given time.
+//
+// `present(id)` returns a running member, `act(id, action)` runs an action in its process, and `run(ms)` lets time pass.
 
 type Consenting = Member<unknown, unknown, TallyContext>
 
@@ -22,6 +24,7 @@ test.each([
 
   const member = cluster.present('b')
   const answer = vi.fn<ChangeAnswer>()
+  // Requesting the change is b's consent. The `contact` would have e's addresses, but e is never started.
   cluster.act('b', () => member.change([{ type: 'addVoter', id: 'e', contact: '{"v":1}' }], answer))
 
   cluster.run(afterMs)

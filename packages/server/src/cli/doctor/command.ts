@@ -37,11 +37,14 @@ export async function doctor(
   asked: Asked,
   readConfigFile: (command: Command) => Promise<void>,
 ): Promise<number> {
+  // With --etcd, the doctor examines an etcd member. `etcd` describes it, as read from the file that starts it.
   const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
-  // The member's settings are normally this command's own flags, which need no check yet. With --etcd, they are instead
-  // read from the file that starts etcd, and are undefined if that does not work.
-  const { findings, options: memberOptions }: CheckedSettings =
-    etcd === undefined ? { findings: [], options } : await checkEtcdSettings(etcd.file, etcd, readConfigFile)
+
+  // The member's settings are this command's own flags, or with --etcd, those of etcd. In that case, each setting that
+  // Synod would refuse is a finding, and `memberOptions` is undefined if the rest are too incomplete to use.
+  let settings: CheckedSettings = { findings: [], options }
+  if (etcd !== undefined) settings = await checkEtcdSettings(etcd.file, etcd, readConfigFile)
+  const { findings, options: memberOptions } = settings
 
   const wantsMachineChecks = asked.machine || etcd !== undefined
   if (wantsMachineChecks && memberOptions !== undefined) findings.push(...(await checkMachine(memberOptions, etcd)))

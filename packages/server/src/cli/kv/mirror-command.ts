@@ -138,6 +138,7 @@ class Mirror {
       prevKv: false,
     }
 
+    // `follow` yields the watch's events in batches, and moves to another member of the source if necessary.
     for await (const changes of follow(this.source, watched, parseTime(this.options.commandTimeout), this.stop)) {
       let eventsOfRevision: WatchedEvent[] = []
       for (const [i, event] of changes.events.entries()) {
@@ -164,6 +165,7 @@ class Mirror {
    */
   private async printProgressAndCheckQuorum(): Promise<void> {
     this.printProgress()
+    // Restart the command's timeout, which may have run out by now.
     this.source.startClock()
     try {
       await readHeader(this.source)

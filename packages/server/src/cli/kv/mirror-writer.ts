@@ -43,6 +43,7 @@ export class MirrorWriter {
     let batch: RequestOp[] = []
     let batchBytes = 0
     for (const operation of operations) {
+      // Only puts count toward the size. The type `RequestOp` includes undefined, which does not occur here.
       const operationBytes = operation?.type === 'put' ? operation.key.length + operation.value.length : 0
       const wouldOverflow = batch.length === operationsPerTxnMax || batchBytes + operationBytes > bytesPerTxnMax
       if (batch.length > 0 && wouldOverflow) {

@@ -8,7 +8,8 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { WatchStream } from './watch-stream.ts'
 
 // A revision with many events is encoded in steps, and still reaches the client whole and once. `watches.work()` does
-// one step, and `settle` lets all steps run. `SlowCall` stands in for the connection, and records the responses.
+// one step, and `settle` lets all steps run. `SlowCall` stands in for the connection, and records the responses in
+// `sent`. `watchAll` creates a watch on all keys.
 
 const keys = Array.from({ length: 10_000 }, (_, i) => `${10_000 + i}`)
 
@@ -21,8 +22,10 @@ async function watchDeletion({ bytesMax, ...options }: Partial<WatchCreate> & { 
   const node = await startedNode()
   const { etcd } = node
   for (const key of keys) etcd.member.store.apply(putOf(Buffer.from(key), new Uint8Array(300)))
+  // The range from a zero byte to a zero byte means all keys.
   etcd.member.store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
 
+  // Responses are encoded with `out`, so replacing it sets their size limit.
   Object.assign(etcd.responses, { out: new ProtoWriter(bytesMax) })
   const call = new SlowCall()
   const stream = new WatchStream(etcd, call)
@@ -30,6 +33,8 @@ async function watchDeletion({ bytesMax, ...options }: Partial<WatchCreate> & { 
   watchAll(stream, { startRevision: etcd.member.store.revision, prevKv: true, ...options })
   return { node, call, stream }
 }
+
+/** The keys of all events that the client has received. */
 const received = ({ sent }: SlowCall): string[] =>
   sent.flatMap(({ events }) => events.map(({ kv }) => Buffer.from(kv.key).toString()))
 

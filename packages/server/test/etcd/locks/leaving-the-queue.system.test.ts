@@ -15,6 +15,8 @@ import { until } from '../../fixtures/until.ts'
 // Goal: a client whose lease ends, or that gives up, gets no lock and leaves no key in the queue. Method: a third-party
 // client over real connections. Each client that wants the lock `L` adds the key `L/LEASE` to a queue, and the client
 // with the oldest key holds the lock. An election works the same way.
+//
+// `lock` has the name `L` for a request. `untilCallsWait` returns once a call is waiting for its turn in the queue.
 
 describe('pitfall G4: an expired lease holds nothing', () => {
   test.each([
@@ -42,7 +44,7 @@ describe('pitfall G4: an expired lease holds nothing', () => {
     const second = client.call('Lock/Lock', { ...lock, lease: '2' })
     await untilCallsWait(node)
 
-    // This member learns of the expiry only when it catches up for a read.
+    // This member learns of the expiry only when it catches up for a read: its next read first revokes lease 2.
     const { replica } = node
     const read = replica.read.bind(replica)
     replica.read = (context) => {
@@ -51,6 +53,7 @@ describe('pitfall G4: an expired lease holds nothing', () => {
       read(context)
     }
 
+    // Delete the key `L/1`, which ends the second client's wait. Without that read, it would now get the lock.
     node.etcd.member.submit(releaseOfLease1, ignoredOutcome)
 
     expect(await second).toEqual({ error: { code: grpcCodes.unknown, message: 'mutex: session is expired' } })
@@ -72,6 +75,7 @@ describe('a client that gives up', () => {
 
     await until(() => queuedKeys(node).length === 1)
     expect(queuedKeys(node)).toEqual(['L/1'])
+    // The server has also stopped waiting on the client's behalf.
     expect(node.etcd.watches.waiting.size).toBe(0)
   })
 

@@ -32,6 +32,7 @@ describe('a proof is malformed', () => {
   const transactionCountOffset = 80
   const firstHashOffset = 85
   const proof = proofBytes(headerOf(ids), ids, [0, 3])
+  // The proof has one flag bit for each node that it visits in the tree. These need two bytes.
   const flagBytes = 2
 
   test('if a hash is modified or the proof is truncated', () => {
@@ -70,6 +71,8 @@ describe('a proof is malformed', () => {
   })
 
   test('pitfall M8: if it duplicates the last node of an odd row', () => {
+    // In a row of odd length, Bitcoin pairs the last node with itself. So a list with b twice has the same root as these
+    // three, and could prove that b is also the fourth transaction.
     const three = [coinbase, a, b]
     const repeated = proofBytes(headerOf(three), [...three, b], [2, 3])
 

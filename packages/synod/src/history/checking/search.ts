@@ -45,7 +45,7 @@ const byForce = 1
  * search looks for the next one in three phases:
  *
  * 1. `pure`: Places every pure call (one that changes no state, such as a read) that fits. This rules nothing out, so
- *    no alternative is tried. (For an exception that concerns only `explain`, see `passesDeadline`.)
+ *    no alternative is tried. (`passesDeadline` has the one exception, which a normal check never meets.)
  * 2. `completed`: Tries each of the other completed calls.
  * 3. `unknown`: Tries each unknown call that would make a difference.
  *
@@ -60,6 +60,7 @@ export class Search<Operation, Result, State> {
    */
   blockedBy = -1
   private readonly model: Model<Operation, Result, State>
+  /** Counts the steps and the memory, and throws `LimitReached` if they exceed the check's limits. */
   private readonly meter: Meter
   /** The _configurations_ that were already explored. Each is a model state with the set of placed calls. */
   private readonly visited: Visited
@@ -72,8 +73,9 @@ export class Search<Operation, Result, State> {
   private readonly placedCompleted: CallSet
   private readonly placedUnknown: CallSet
   /**
-   * Undefined in a normal check. When `explain` makes a completed call optional, that call becomes an unknown one with
-   * a _deadline_: it must take effect before its return, or not at all.
+   * Undefined in a normal check. After a violation, `explain` finds out which calls matter, by repeating the search with
+   * some completed calls made optional. Such a call becomes an unknown one with a _deadline_: it must take effect before
+   * its return, or not at all. It has _expired_ once a call that was invoked after that return is placed.
    */
   private readonly deadlines: Deadlines | undefined
   /** A random number for each completed call. */
@@ -138,21 +140,26 @@ export class Search<Operation, Result, State> {
   /** Searches for about `steps` steps. After it throws `LimitReached`, the search cannot be resumed. */
   run(steps: number): SearchResult {
     const until = this.meter.steps + steps
-    // A step returns false at a dead end. The search has failed if there is then nothing to backtrack to.
     while (this.meter.steps < until) {
+      let canGoOn = true
       switch (this.phase) {
         case 'pure':
           // The cursor stops at the first return, so it reaches the end only if every completed call is placed.
           if (this.cursor === this.unplaced.end) return 'linearizable'
-          if (!this.stepPure() && !this.backtrack()) return 'not-linearizable'
+          canGoOn = this.stepPure()
           break
         case 'completed':
           this.stepCompleted()
           break
         case 'unknown':
-          if (!this.stepUnknown() && !this.backtrack()) return 'not-linearizable'
+          canGoOn = this.stepUnknown()
           break
       }
+      if (canGoOn) continue
+
+      // This is a dead end. The search has failed if no earlier choice has an alternative left.
+      const hasAlternative = this.backtrack()
+      if (!hasAlternative) return 'not-linearizable'
     }
     return 'paused'
   }
@@ -323,7 +330,10 @@ export class Search<Operation, Result, State> {
     return call
   }
 
-  /** Returns the placed unknown calls that matter for telling configurations apart. */
+  /**
+   * Returns the placed unknown calls that matter for telling configurations apart. An expired call does not, because it
+   * is unavailable whether it was placed or not.
+   */
   private relevantUnknown(): CallSet {
     return this.deadlines?.placedAndUnexpired(this.depth) ?? this.placedUnknown
   }

@@ -61,7 +61,8 @@ export function chainSubject<
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
   // A protocol's options and invariants depend on the plan, but a subject is needed to draw the plan in the first
   // place. So one subject with the default options draws the plans, and `play` creates another one for each run.
-  const defaultOptions = description.options(null, [])
+  const noSettings = null
+  const defaultOptions = description.options(noSettings, [])
 
   return {
     ...subjectFor(description, defaultOptions, placeholderRun),
@@ -72,7 +73,8 @@ export function chainSubject<
       const options = { ...description.options(settings, plan.nodes), ...responseLimits }
       const invariants = description.invariants(options, description.liars?.(settings) ?? [])
 
-      // List the checks of `watchedNode` in the run's report. Each starts as false: the run has not exercised it yet.
+      // Each node is wrapped by `watchedNode`, which checks its messages and payments. List those checks in the run's
+      // report. Each starts as false: the run has not exercised it yet.
       for (const check of watchedChecks) stage.checks?.set(check, false)
 
       const run = subjectFor(description, options, { plan, stage }, invariants).play(plan, stage)
@@ -96,6 +98,8 @@ function subjectFor<
   { plan, stage }: RunParts,
   invariants: readonly Invariant<ParticipantNode<State>>[] = [],
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
+  // `pace` is the time scale of the faults, and `blocksAtPace` is its length in block intervals. `clockDifference` is a
+  // fraction of a block interval. `farOffMax` is the number of nodes whose clocks may briefly be wrong by hours.
   const { blocksAtPace = 3, clockDifference = 0.01, farOffMax = (nodes) => Math.floor(nodes / 2) } = description
   const pace = blocksAtPace * options.blockInterval
   const signatures = new VirtualSignatures()
@@ -106,7 +110,8 @@ function subjectFor<
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
       // Each node's clock is slightly ahead of the previous node's.
       const offset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
-      const date = timeOfDay(env.self, { plan, stage }, settings, options.genesis.time * 1000, offset)
+      const genesisTimeMs = options.genesis.time * 1000
+      const date = timeOfDay(env.self, { plan, stage }, settings, genesisTimeMs, offset)
 
       // A blockchain needs more from its environment than other protocols do: signatures, the time of day, and `adopt`,
       // with which a node reports each change of its chain. `watchedNode` wraps the node, and intercepts those reports
@@ -114,12 +119,14 @@ function subjectFor<
       const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
       const make = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
         description.make(watchedEnv, nodes, options, settings, signatures)
-      return watchedNode(overlay(env, abilities), make, options.poolMax, stage)
+      const envWithAbilities = overlay(env, abilities)
+      return watchedNode(envWithAbilities, make, options.poolMax, stage)
     },
     codec: description.codec,
     sizes: description.sizes,
     pace,
-    // The cast is needed because the compiler cannot check the names of input methods on a generic protocol.
+    // The methods that clients call, each with a function that draws its argument. `give` makes a payment. The cast is
+    // needed because the compiler cannot check these names on a generic protocol.
     inputs: { give: drawGive, ...description.inputs } as never,
     settings: (stream, nodes) => {
       const protocolSettings = description.settings(stream, nodes)

@@ -52,9 +52,10 @@ function testedPbft(
     invariants: hasTooManyLiars ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
-    // The voters whose quorum confirms a read.
+    // The voters whose quorum confirms a read. Only a joint membership, as in Raft, would have `outgoing` voters.
     electorate: ({ state }) => ({ voters: state.replicas, outgoing: [] }),
     liars: Object.keys(liars),
+    // `liars[id]` describes how that replica misbehaves, and is undefined for an honest one.
     observe: (id, settings) => {
       const options = replicaOptions(plan, settings as PbftSettings)
       const votersNow = (): readonly NodeId[] => votersToIntroduce(id, plan, honestReplicas)
@@ -97,8 +98,12 @@ function votersToIntroduce(
 
 /** Returns a variant of the observer, in which a new `BlameCheck` watches each engine that it creates. */
 function withBlameCheck(observer: ObservedPbft, blameVerdict: Check): ObservedEngine<Message, Durable, ObservedPbft> {
-  const engine: ObservedPbft['engine'] = (env, durableCount) =>
-    new BlameCheck(blameVerdict).watch(env, (watched) => observer.engine(watched, durableCount))
+  const engine: ObservedPbft['engine'] = (env, durableCount) => {
+    // The check wraps `env`, through which an engine sends its messages, and creates the engine with that wrapper.
+    const check = new BlameCheck(blameVerdict)
+    return check.watch(env, (watchedEnv) => observer.engine(watchedEnv, durableCount))
+  }
+  // The result is like `observer`, except for its `engine`.
   return overlay(observer, { engine })
 }
 
@@ -117,7 +122,9 @@ export function pbftJudgedBy(
     name: 'pbft',
     // A cluster size is drawn as often as it is listed.
     sizes: [4, 4, 4, 5, 6, 7],
+    // The time scale in milliseconds, from which the durations of faults are derived.
     pace,
+    // The nodes use disks, so plans have power failures and disk faults.
     durable: true,
     // The number of disks that may lose synced data. A damaged replica abstains until it is repaired, so one such
     // replica is safe even beside f faulty ones, although it may block progress.

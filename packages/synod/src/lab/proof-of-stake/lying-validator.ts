@@ -40,6 +40,7 @@ export class LyingValidator extends SimulatedValidator {
   override timeout(timer: TimerName): void {
     this.dropOwnEvidence()
     super.timeout(timer)
+    // `awaitsCheckpoint` means that the validator was offline for too long to know which chain is the true one.
     if (timer === 'vote' && !this.state.awaitsCheckpoint) this.voteForAll()
   }
 
@@ -61,12 +62,16 @@ export class LyingValidator extends SimulatedValidator {
       const entry = chain.tree.get(head)
       if (entry === undefined || parents.has(head)) continue
 
-      // As in an honest vote, link the branch's latest justified checkpoint to the checkpoint of the current epoch.
-      // The branch has two `checkpoints`: that of the previous epoch, and that of the current one.
+      // Slots are grouped into epochs, and an epoch's checkpoint is the block at which it begins. A vote links two
+      // checkpoints. As in an honest vote, the `source` is the latest one that is "justified" (has the votes of two
+      // thirds of the stake), and the `target` is that of the current epoch.
+      //
+      // `branchIn` advances the branch to this epoch. Its `checkpoints` are those of the previous epoch and this one.
       const { checkpoints, justified, finalized } = branchIn(epoch, entry, head, options)
       const [, target] = checkpoints
       const source = justified.at(-1) ?? finalized
-      if (source.epoch >= target.epoch || target.epoch !== epoch) continue
+      const leadsToCurrentEpoch = source.epoch < target.epoch && target.epoch === epoch
+      if (!leadsToCurrentEpoch) continue
 
       const vote = signVote(genesisIdOf(this), { validator: env.self, source, target, head }, env)
       tellOthers(this, { type: 'vote', vote })

@@ -1,12 +1,18 @@
 import type { RaftInputs } from './raft-inputs.ts'
 import type { EngineFeatures } from '../log-engine/model/engine-bounds.ts'
 
-/** The limits within which the model checker explores Raft. */
+/**
+ * The limits within which the model checker explores Raft. It inherits the numbers of requests, such as `proposals` and
+ * `reads`, from `RaftInputs`, and options that all engines share, such as disk damage, from `EngineFeatures`.
+ */
 export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly servers: number
   /** The highest term. */
   readonly terms: number
-  /** Rounds of heartbeats or reads per leader. Appending its first entry counts as one. */
+  /**
+   * How many rounds each leader may start. A round is a numbered set of requests to the followers, which the leader
+   * sends as a heartbeat or to confirm a read. Sending its first entry counts as one round.
+   */
   readonly rounds: number
   /** The total number of crashes. */
   readonly crashes: number
@@ -26,9 +32,12 @@ export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly behind: number
   /** Sends at most one entry per message. */
   readonly oneEntry: boolean
-  /** Also delivers messages that can no longer have an effect. */
+  /** Also delivers "dead" messages, which can no longer have an effect. Otherwise the search drops them. */
   readonly dead: boolean
-  /** Selects the scripted run in `beginnings` that precedes the search, counting from 1, or 0 for none. */
+  /**
+   * The search can start after a scripted run, instead of in the initial state. This selects one of the runs in
+   * raft-beginnings.ts, counting from 1, or 0 for none.
+   */
   readonly begin: number
   /**
    * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
@@ -41,6 +50,7 @@ export interface RaftBounds extends RaftInputs, EngineFeatures {
 export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elections' | 'proposals'> = {
   crashes: 0,
   duplicates: 0,
+  // No reads, no membership change and no snapshots.
   reads: 0,
   change: 0,
   snapshots: 0,

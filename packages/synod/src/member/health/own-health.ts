@@ -39,7 +39,8 @@ const checksBehindMax = 6
 const waitSyncsMax = 2
 
 /**
- * Detects that the member is stuck waiting for something: `checksMax` checks in a row have found no progress.
+ * Detects that the member is stuck waiting for something: `checksMax` checks in a row have found no progress. The
+ * member makes one check per election timeout.
  *
  * The caller describes the wait by a `progress` counter, which changes whenever anything advances. The caller passes
  * undefined if the member is not waiting at all, which resets the count of checks.
@@ -173,7 +174,10 @@ export class OwnHealth {
     if (hasLagGrown || isAlreadyLagging) this.catchUpIndex = oldest.committed
   }
 
-  /** Whether the state machine is making progress that does not show in its applied index. */
+  /**
+   * Whether the state machine is making progress that does not show in its applied index. That is so while it is in
+   * the middle of a long entry, or is installing a snapshot. `stage` says what it is doing at the moment.
+   */
   private get isBusy(): boolean {
     switch (this.core.state.stage.type) {
       case 'inEntry':

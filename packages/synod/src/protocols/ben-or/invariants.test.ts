@@ -3,7 +3,10 @@ import { benOrInvariants, type BenOrNode } from './invariants.ts'
 import { initialState, type BenOrState } from './state.ts'
 
 // Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not. A
-// node's own votes are in `said`, one entry per round, and those that it has received are in `heard`.
+// node's own votes are in `said`, one entry per round from round 1 on, and those that it has received are in `heard`.
+//
+// In each round, a node first votes for its current bit (its `report`). It then votes for the bit that had a majority
+// of the reports (its `proposal`), or for '?' if neither bit had one.
 
 /** A node that has never restarted. `durable` is what its disk holds, which by default is all of `state`. */
 function node(id: string, state: Partial<BenOrState>, durable: Partial<BenOrState> = state): BenOrNode {

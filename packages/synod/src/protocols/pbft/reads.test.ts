@@ -62,8 +62,9 @@ test("an invented sequence number delays a read only until the reader's next req
 })
 
 test('with all responses, f faulty replicas cannot choose the read index', () => {
-  // Each response is the sequence number up to which one replica claims to have committed. The read index skips as many
-  // of the highest responses as is safe. With four replicas, that is the second highest of four responses.
+  // Each response is the sequence number up to which one replica claims to have committed. The read index is the one up
+  // to which the reader must execute. With four replicas, a decision has commits from three, of which at least two are
+  // honest. So the second highest of four responses covers every decision, and the highest can be skipped.
   const four = { replicas: ['a', 'b', 'c', 'd'] }
 
   expect(readIndexOf(four, [7, 7, 7, 2 ** 40])).toBe(7)
@@ -72,7 +73,8 @@ test('with all responses, f faulty replicas cannot choose the read index', () =>
   expect(readIndexOf(four, [7, 6, 0])).toBe(7)
   expect(readIndexOf(four, [7, 7])).toBe(undefined)
 
-  // With five replicas, it is the third highest of five responses, or the second highest of four.
+  // With five replicas, a decision has commits from four, of which at least three are honest. So the read index is the
+  // third highest of five responses, or the second highest of four.
   const five = { replicas: ['a', 'b', 'c', 'd', 'e'] }
   expect(readIndexOf(five, [7, 7, 7, 6, 0])).toBe(7)
   expect(readIndexOf(five, [9, 7, 6, 0])).toBe(7)

@@ -5,7 +5,8 @@ import { signedPrePrepare } from '../../../test/fixtures/pbft/pbft-steps.ts'
 
 // A replica that has lost its records "repairs" itself: it follows the others, and does not vote until no forgotten
 // vote can matter. A restart neither ends nor repeats that. `loseRecords` restarts a replica as if its journal was
-// damaged.
+// damaged. `afterRepairOfD` does that to d, and decides requests until its repair is over. The options `shortWindow`
+// keep that number of requests small.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. `tell(world, from, to, ...messages)`
 // hands messages straight to a replica. `requestOf(world, member, text)` signs a member's request.
@@ -17,6 +18,7 @@ test('a restart does not end a repair', () => {
   world.crash('d')
   world.start('d')
 
+  // The primary orders a request. If the restart had ended the repair, d would vote for it with a prepare.
   const x = requestOf(world, 'b', 'x')
   tell(world, 'a', 'd', x, signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, x))
 

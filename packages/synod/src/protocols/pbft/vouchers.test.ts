@@ -12,7 +12,7 @@ import { digestOfSnapshot } from './vouchers.ts'
 // two requests, and the checkpoint votes were lost. `stabilizeCheckpoint` repeats those votes. `writeSnapshot` tells a
 // replica that its file is written, and delivers its attestation. Both leave out d.
 //
-// `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
+// The `world` has the four replicas a, b, c and d, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter. `tell(world, from, to, ...messages)` hands messages straight to a
 // replica.
 
@@ -26,6 +26,7 @@ test('requests are kept until f + 1 replicas attest to the same snapshot', () =>
   expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0 })
 
   writeSnapshot(world, 'c', { index: 2 })
+  // Now a and c agree, so a adopts its snapshot. Nobody attests to b's, so b keeps its requests.
   expect(world.node('a').state.snapshot?.vouchers).toMatchObject([{ signer: 'a' }, { signer: 'c' }])
   expect(world.node('b').status.compacted).toBe(0)
 })
@@ -51,6 +52,7 @@ test('one replica can prove a snapshot, even after a restart, but not with forge
   const snapshot = present(world.node('a').state.snapshot, 'a has a snapshot')
   const voucher = present(snapshot.vouchers[0], 'the snapshot has attestations')
 
+  /** a alone offers its snapshot to d, with these attestations. Returns whether d is then willing to download it. */
   const isBelieved = (vouchers: typeof snapshot.vouchers): boolean => {
     tell(world, 'a', 'd', { type: 'offer', snapshot: { ...snapshot, vouchers } })
     return world.node('d').expectsSnapshot(snapshot.id)

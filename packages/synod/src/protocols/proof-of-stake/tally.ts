@@ -7,9 +7,13 @@ import type { Candidates } from './state.ts'
 import { tipsOf } from './strands.ts'
 import { entryOf, type Validator } from './validator.ts'
 
-// Gathers the inputs of the fork choice: the latest justified checkpoint, and the weight of each vote. A checkpoint is
-// "justified" once two thirds of the stake have voted for it, and its `root` is the ID of its block. The "candidates" are
-// the blocks that the fork choice searches, and a "tip" is one without children.
+// Gathers the inputs of the fork choice, which decides the branch that a validator follows: the latest justified
+// checkpoint, and the weight of each vote.
+//
+// Time is divided into "slots" with at most one block each, and slots are grouped into "epochs". An epoch's "checkpoint"
+// is the block at which the epoch begins, and its `root` is that block's ID. A checkpoint is "justified" once two thirds
+// of the stake have voted for it. The "candidates" are the blocks that the fork choice searches, and a "tip" is one
+// without children. A block's entry in the tree has the stakes and checkpoints of the branch that ends in that block.
 
 /**
  * Votes are counted when an epoch ends, and a block's votes can still count at the end of the following epoch. So all
@@ -22,6 +26,8 @@ export const epochsToCount = 2
  * entry itself has only the counts as of the block's own slot.
  */
 export function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
+  // `branchIn` advances the branch to an epoch as if no further block were produced, and counts the votes on the way.
+  // Advance it to the current epoch, but no further than `lastEpoch`, by which all of its votes are counted.
   const lastEpoch = ownEpochOf(entry) + epochsToCount
   return branchIn(Math.min(epochOf(state.slot, options), lastEpoch), entry, entry.block.id, options)
 }
@@ -56,7 +62,9 @@ export function tallyOf(node: Validator, candidates: Candidates): Tally {
   // `state.proofs` has the validators that were caught casting conflicting votes. Their votes have no weight.
   for (const validator in state.proofs) stakes[validator] = 0
 
-  // The boost is a share of the "committee": the stake that votes in an average slot.
+  // The boost keeps an attacker with a few well-timed votes from splitting the nodes between two branches. It goes to
+  // `state.timely`, a block that arrived before the validators voted, and lasts only for that block's slot. Its weight
+  // is a share of the "committee": the stake that votes in an average slot.
   const committee = totalOf(stakes) / options.slotsPerEpoch
   const boost =
     state.timely?.slot === state.slot ? { root: state.timely.root, weight: committee * options.boost } : undefined

@@ -13,7 +13,9 @@ import { enterJoint, isImpossible, leaveJoint, simpleChange, type NextMembership
 // Two properties of membership changes, checked with random changes (Ongaro §4.1 and §4.3).
 //
 // A _simple_ change alters at most one voter. A _joint_ change may alter more: the cluster enters a joint membership,
-// which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it.
+// which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it. With `autoLeave`,
+// the leader would leave it by itself. Each change returns the new membership, or a refusal for which `isImpossible` is
+// true.
 
 const names = ['a', 'b', 'c', 'd', 'e']
 /** A step says what one member becomes. `contact` is its address, and a `joining` learner is to become a voter. */
@@ -78,17 +80,19 @@ test('every allowed change gives a valid membership, whose quorums intersect tho
   }
 
   fc.assert(
-    fc.property(steps, steps, fc.boolean(), (growth, change, auto) => {
+    fc.property(steps, steps, fc.boolean(), (growth, change, autoLeave) => {
+      // Try the same steps as a joint change, and as a single simple change.
       const start = grown(growth)
-      const joint = enterJoint(start, auto, change)
-      const atOnce = simpleChange(start, change)
-      for (const next of [joint, atOnce]) {
+      const joint = enterJoint(start, autoLeave, change)
+      const simple = simpleChange(start, change)
+      for (const next of [joint, simple]) {
         if (isImpossible(next)) continue
         expect(membershipProblem(next)).toBeUndefined()
         expect(next.voters.length).toBeGreaterThan(0)
         expectQuorumsIntersect(start, next)
       }
 
+      // Leaving the joint membership is a change too, and must always be allowed.
       if (isImpossible(joint)) return
       const left = leaveJoint(joint)
       expect(isImpossible(left) ? left.message : membershipProblem(left)).toBeUndefined()

@@ -11,6 +11,9 @@ import type { Turn } from './job.ts'
 // With `execution: 'leader'`, a command may stall or crash the leader that runs it, and must not do that to one leader
 // after another. So the sender counts a leader as lost if it was replaced without refusing the call, and gives up after
 // two. In these tests, member a sends a call to the leader b, and the messages are delivered by hand.
+//
+// `startCall` returns once a has sent its first attempt, in term 1. A process's `outbox` has the messages that it has
+// sent: a's attempts, or b's refusals. `b.jobs` has the calls that b has accepted, and `responses` what the caller got.
 
 /** Lets b run the call's command, and then be replaced as the leader, which drops the job. */
 function runAndBeReplaced(b: ScriptedProcess, { commandMs }: { commandMs: number }): void {
@@ -39,7 +42,7 @@ test('a leader that is replaced after a quick command does not count as lost', a
   runAndBeReplaced(b, { commandMs: 1 })
   for (const message of b.outbox) a.receive(message)
 
-  // b has refused the attempt.
+  // b has refused the attempt, so the call waits in a's queue to be sent again.
   expect(a.forwarder.isQueued(sent)).toBe(true)
 })
 
@@ -56,13 +59,15 @@ test('a leader that is replaced after a slow command counts as lost', async () =
 test('a call is not sent to a third leader', async () => {
   const { time, a, responses } = await startCall()
 
-  // The terms 2 and 3 follow, a few milliseconds apart. Nobody responds, so the leaders of the terms 1 and 2 are lost.
+  // a learns of the terms 2 and 3, a few milliseconds apart. Nobody responds, so the leaders of the terms 1 and 2 are
+  // lost. The test ends long before the call's timeout, so that cannot be why the call fails.
   for (const term of [2, 3]) {
     a.learn({ term })
     await time.runUntil(10 * term)
   }
   await time.runUntil(callTimeout / 2)
 
+  // One attempt was sent in term 1, one in term 2, and none in term 3.
   expect(a.outbox).toHaveLength(2)
   expect(responses).toMatchObject([{ name: 'Unknown', detail: { code: 'abandoned' } }])
 })

@@ -2,13 +2,18 @@ import { encodeUtf8, sha256 } from '../../core/index.ts'
 import type { ReplicatedMachine } from '../../machine/index.ts'
 import type { JobOperation } from './job.ts'
 
-// With `execution: 'leader'`, the log carries runs: the writes of commands that the leader has executed. Each run leaves
-// a unique number on the state, its _stamp_, and names the stamp that it expects to find there. A run that finds another
-// stamp is _void_, and has no effect.
+// With `execution: 'leader'`, only the leader executes commands, and the log carries each command's writes as a _run_.
+// Those writes are right only for the state from which they were computed. So each run leaves a unique number on the
+// state, its _stamp_, and names the stamp that it expects to find there. A run that finds another stamp is _void_, and
+// has no effect.
+//
+// For example, a leader computes run 8 on top of run 7, but run 7 is never committed. Run 8 then finds the stamp 6
+// instead of 7, and is void.
 
 /** Whether an operation that has just been applied has had no effect. `state` is the state right after it. */
 export function isVoidAfterApplying(operation: JobOperation, state: ReplicatedMachine['state']): boolean {
-  // A repeat asks for the stored outcome of a call. If the call is new to the state, there is no such outcome.
+  // The leader sends a `repeat` instead of a run for a call that it believes has run before, to get the stored outcome.
+  // If the call is new to the state after all, there is no such outcome.
   if (operation.type === 'repeat') return state.isNew(operation.command)
 
   // A run leaves its stamp on the state, unless it has found the wrong stamp there or its writes have failed.
@@ -16,7 +21,7 @@ export function isVoidAfterApplying(operation: JobOperation, state: ReplicatedMa
 }
 
 /**
- * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which an executor's stamps count up.
+ * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which the stamps of one process count up.
  *
  * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
  * count. They also leave 2⁵¹ safe integers above them, which would take a process centuries to use up.

@@ -5,7 +5,11 @@ import { columnsOf, identifier, type Shadow } from '../tables.ts'
 
 // A virtual table, such as a full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables. This file turns
 // the changes of a shadow table into a term of the virtual tables' 32-bit checksum. Each new value adds its hash, and
-// each old value subtracts its hash.
+// each old value subtracts its hash. `>>> 0` keeps the sum within 32 bits.
+//
+// A `RowChange` has the row's `key`, and its fields `before` and `after` the change. The first list is empty for an
+// insert, and the second for a deletion. In an update, the unchanged fields are undefined. `hashedWhole(hash, value)`
+// extends a hash by one more value.
 
 /** Returns the recorded changes to the rows of a table. */
 export type ChangesOf = (table: string) => Iterable<RowChange>
@@ -13,7 +17,7 @@ export type ChangesOf = (table: string) => Iterable<RowChange>
 /** Computes how much the recorded changes of one shadow table add to the checksum. */
 export type Summand = (changesOf: ChangesOf) => number
 
-/** Covers a shadow table of a full-text index. */
+/** Covers a shadow table of a full-text index. Only its first `columns` columns count. */
 export function textSummand({ name, columns }: Shadow): Summand {
   // Column 0 is the key.
   const firstValueColumn = 1
@@ -55,10 +59,10 @@ const coordinateBytes = 4
 /** Returns the size of one entry in the nodes of the R*Tree `tree`. */
 function entryBytesOf(db: DatabaseSync, tree: string, rowidTable: string): number {
   // The tree has the columns: ID, coordinates, the user's columns. Its `_rowid` table has: ID, leaf, the user's
-  // columns. So the number of coordinates follows from the difference.
+  // columns. The ID and the user's columns cancel out in the difference, and the 1 makes up for the leaf column.
   const declaredCoordinates = columnsOf(db, tree).length + 1 - columnsOf(db, rowidTable).length
 
-  // A Geopoly table declares no coordinates, but stores four.
+  // A Geopoly table (SQLite's R*Tree of polygons) declares no coordinates, but stores four for the bounding box.
   const coordinates = declaredCoordinates > 0 ? declaredCoordinates : 4
   return idBytes + coordinateBytes * coordinates
 }

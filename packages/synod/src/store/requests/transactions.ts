@@ -25,9 +25,12 @@ export interface TransactionalStore extends WritableStore {
  *
  * For a write, the `Store` calls `choose` and then `run`. For a read-only transaction, it calls `read`. A `PairBudget`
  * limits the number of key-value pairs in the response, so that it cannot exhaust the member's memory.
+ *
+ * A method that returns `Steps` is a generator, which yields from time to time so that other work can run.
  */
 export class Transactions {
   private readonly store: TransactionalStore
+  /** Makes the puts and deletions, which together form the next revision. */
   private readonly writer: RevisionWriter
 
   constructor(store: TransactionalStore, writer: RevisionWriter) {
@@ -97,8 +100,7 @@ export class Transactions {
 
     if (pairBudget.reader !== undefined && request.rangeEnd.length > 0) {
       const result = { type: 'range', revision: moment.revision, kvs: [], more: false, count: 0 } as const
-      // The reader hands out pairs as it finds them, so they need no limit, unless a sort must hold all of them at
-      // once.
+      // The reader hands out pairs as it finds them, so they need no limit. Only a sort holds all of them in memory.
       const pairsMax = needsSorting(request) ? pairBudget.left : Infinity
       pairBudget.reader.readLater(result, new UnreadRange(store, request, moment, pairsMax))
       return result
@@ -107,8 +109,8 @@ export class Transactions {
     const result = pairBudget.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, pairBudget.left)
     assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
 
-    // Charge the pairs to the budget. A range that was too large is charged as infinite, so that no later range is
-    // read.
+    // Charge the pairs to the budget: `take` returns false if they do not fit. A range that was too large is charged as
+    // infinite, so that no later range is read.
     const pairs = result.type === 'range' ? result.kvs.length : Infinity
     return pairBudget.take(pairs) ? result : errors.tooManyPairs
   }

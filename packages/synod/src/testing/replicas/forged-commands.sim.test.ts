@@ -23,8 +23,9 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // repeated call by the client's ID and `sequence` number, or by an idempotency key. d attacks those records: it sends
 // other commands under the same number or key, or makes the members forget the outcome of a call.
 //
-// `cluster.choose(n)` draws a random number below n. A failure is either `Rejected`, which promises that the command
-// was not applied, or `Unknown`, which promises nothing.
+// `forgeForClient` and `forgeForMember` make d's moves against one call. `attempt` proposes a command at a member, and
+// returns its result or failure. A failure is either `Rejected`, which promises that the command was not applied, or
+// `Unknown`, which promises nothing. `cluster.choose(n)` draws a random number below n.
 
 /**
  * The state lists the applied commands, and a command's result is that list. d uses the commands `close` and `open`:
@@ -41,7 +42,10 @@ const machine = {
 
 const correct = ['a', 'b', 'c']
 
-/** Repeats a client's call as `connect` does. The faulty member strikes first, or after a lost response. */
+/**
+ * Retries a call until its outcome is final, as the real client from `connect` does. The faulty member strikes first,
+ * or after a lost response.
+ */
 async function callAsClient(cluster: Cluster, record: CallRecord, client: ClientCall): Promise<unknown> {
   const send = async (): Promise<unknown> => attempt(replicaOf(cluster, pick(cluster, correct)), record.command, record)
 
@@ -94,7 +98,8 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
   const records: CallRecord[] = []
   for (let number = 1; number <= calls; number++) {
     // `since` is the count of commands that the client saw before the call, and `lowest` is the oldest call that it
-    // still waits for. It uses only even numbers, which leaves d an odd one with which to attack just this call.
+    // still waits for. The client numbers its calls 2, 4, 6 and so on. So d can claim that call 5 is the lowest, which
+    // makes the members forget the outcome of call 4, and does not affect call 6.
     const since = replicaOf(cluster, 'a').machine.state.commands
     const sequence = 2 * number
     // Three calls in four come from the client, and one in three has a key.

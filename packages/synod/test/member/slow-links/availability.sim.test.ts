@@ -4,7 +4,7 @@ import { defaultMemberOptions } from '../../../src/member/index.ts'
 import { slowestLink, startLedByA } from '../../fixtures/member/slow-links.ts'
 
 // With the default settings, a cluster on long and narrow links serves requests, keeps a working leader, and replaces a
-// dead one.
+// dead one. `slowestLink` is the worst link that Synod supports: a round trip of 300 ms, and 10 Mbit/s.
 //
 // Times are simulated, in milliseconds. `timeWrites` and `timeReads` make `count` requests at each given member,
 // `interval` apart, and return their latencies. A failure counts as Infinity. `present(id)` returns a running member.
@@ -19,6 +19,8 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     const reads = timeReads(cluster.members, { count: 10, interval: 70 })
     const writes = timeWrites(cluster.members, { bytes: 100, count: 20, interval: 200 })
 
+    // A read needs one round trip. A write needs at least two at a follower, and the same bound must also hold for
+    // PBFT, which has more phases.
     expect(Math.max(...reads)).toBeLessThan(1.1 * slowestLink.roundTrip)
     expect(Math.max(...writes)).toBeLessThan(4.5 * slowestLink.roundTrip)
     expect(cluster.present('a').status.term).toBe(term)
@@ -38,6 +40,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   test('a leader that dies with large values in flight is replaced', () => {
     const { cluster, timeWrites } = startLedByA(engine, { links: slowestLink })
 
+    // These 5 MB take four seconds at 10 Mbit/s, so the leader dies in the middle of them.
     cluster.schedule.after(2500, () => cluster.kill('a'))
     timeWrites(['b'], { bytes: 500_000, count: 10, interval: 1 })
 
@@ -65,6 +68,8 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     const { cluster, timeWrites } = startLedByA(engine, { linksTo: { c: { roundTrip: 300, megabits } } })
     cluster.change('a', { type: 'demote', id: 'c' })
 
+    // The writes last four seconds, and the promotion is requested halfway. They amount to 0.16 Mbit/s, which is more
+    // than the slower link carries.
     let outcome: unknown
     const promote = () => cluster.present('a').change([{ type: 'promote', id: 'c' }], (result) => (outcome = result))
     cluster.schedule.after(2000, () => cluster.act('a', promote))
@@ -98,6 +103,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     cluster.kill('a')
 
     const [latency] = timeWrites(['b'], { bytes: 10 })
+    // This is the fewest round trips that a failover needs: see "Between regions" in bench/results.md.
     const idealFailoverAndWrite = 3.5 * slowestLink.roundTrip
     expect(latency).toBeLessThan(1.5 * idealFailoverAndWrite)
     expect(cluster.present('b').status.term).toBe(term + 1)

@@ -11,7 +11,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // `stopAndSave` takes a last snapshot of exactly what the member has applied, so that a restart replays nothing. In
 // these tests, a member loses power as soon as its stop has ended. `beginStop` and `stopAndWait` return what it had
-// applied at that time.
+// applied at that time: the log index (`applied`), and the list of numbers (`operations`). A stopping member waits at
+// most `gracePeriod`, three seconds, for its requests to complete and for another member to take over.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
@@ -19,8 +20,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // same state.
 
 /**
- * Makes each snapshot of this member take about this long. A member writes `piecesPerTurn` pieces of a
- * snapshot at a time, so this puts enough empty pieces before the real ones.
+ * Makes each snapshot of this member take about this long, by putting empty pieces before the real ones. A member
+ * writes `piecesPerTurn` pieces in one tick, and this counts a tick as a millisecond.
  */
 function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { durationMs }: { durationMs: number }): void {
   const machine = cluster.machines.get(id)
@@ -54,6 +55,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
     const cluster = startWithFiveWrites(new TallyCluster({ engine }))
     const [lagging = ''] = cluster.followers()
     const leader = cluster.leader() ?? ''
+    // One follower misses the write of 6, so it must catch up while it is stopping.
     cluster.isolate(lagging)
     cluster.put(leader, 6)
     cluster.heal()

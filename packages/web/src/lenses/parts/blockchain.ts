@@ -26,7 +26,7 @@ export interface ShownBlock {
   readonly payments: readonly ShownPayment[]
 }
 
-/** A member's state, as all blockchain lenses show it. */
+/** A member's state, as all blockchain lenses show it. A _lens_ translates one protocol for the page. */
 export interface ChainLook extends Look {
   readonly height: number
   /** The newest blocks of its chain, oldest first. */
@@ -72,6 +72,7 @@ export function lookAtChain<Block extends ChainBlock>(
   const entries = shownIds.flatMap((id) => tree.entries[id] ?? [])
 
   return {
+    // The other roles are for leaders and candidates, which a blockchain does not have.
     role: 'follows',
     words,
     number: `height ${applied.length}`,
@@ -136,7 +137,12 @@ export function paymentText({ from, to, amount }: ShownPayment): string {
   return `${from} pays ${to} ${amount}`
 }
 
-/** Labels one of the messages with which all blockchains exchange blocks and payments. */
+/**
+ * Labels one of the messages with which all blockchains exchange blocks and payments.
+ *
+ * `kind` decides how it is drawn: as data (`gives`), a client's request, a heartbeat (`beat`), or housekeeping
+ * (`other`). With `isOnce`, repetitions on the same link look like heartbeats. The student sees `fields` on inspection.
+ */
 export function meaningOfExchange(message: ExchangeMessage<ChainBlock>): Meaning {
   switch (message.type) {
     case 'blocks':

@@ -7,6 +7,9 @@ import type { StoreMember } from '../tested-engine.ts'
 import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
 import { pace } from './store-workload.ts'
 
+/** How long a leadership transfer may go unanswered. `pace` is the time scale of a run, in milliseconds. */
+const transferTimeout = 10 * pace
+
 /** The checks that must hear of each membership change, and of its response. */
 interface ChangeChecks<Message, Durable> {
   readonly changesCheck: MembershipChangesCheck
@@ -15,6 +18,7 @@ interface ChangeChecks<Message, Durable> {
 
 /** Sends the admin operations of a simulated run, membership changes and leadership transfers, to the members. */
 export class Administrator<Message, Durable> {
+  /** The simulator's services for this run. Its `world` has the nodes, and the schedule of future events. */
   private readonly stage: RunContext<StoreMember<Message, Durable>>
   private readonly checks: ChangeChecks<Message, Durable>
 
@@ -36,6 +40,7 @@ export class Administrator<Message, Durable> {
       return
     }
 
+    // The operation was drawn before the run. Turn it into changes that suit the cluster as it is now, if there are any.
     const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
     const changes = changesOf(request, { leader, membership, isDown })
     if (changes.length === 0) {
@@ -45,6 +50,7 @@ export class Administrator<Message, Durable> {
 
     const { changesCheck, quorumCheck } = this.checks
     changesCheck.asked(changes)
+    // `requested` returns the function with which this check is told the outcome.
     const reportToQuorumCheck = quorumCheck?.requested(changes)
     member.change(changes, (outcome) => {
       // The outcome is the new membership, or an error. Only a `Rejected` error means that nothing has changed.
@@ -72,7 +78,8 @@ export class Administrator<Message, Durable> {
     }
 
     // The leader may crash before it handles the request. So a timeout answers too, and the first answer counts.
-    world.schedule.after(10 * pace, () => answer('unknown'))
+    world.schedule.after(transferTimeout, () => answer('unknown'))
+    // `act` runs the request as an event of the leader's process.
     world.act(leader, () => {
       const isAccepted = world.node(leader).member?.transfer(to) === true
       answer(isAccepted ? 'ok' : 'rejected')

@@ -4,8 +4,10 @@ import { addVoter, giveConsent, isVoter, pbftStateOf } from '../../../../test/fi
 import { clusterWithDDown } from '../../../../test/fixtures/pbft/snapshot-cluster.ts'
 
 // Goal: a joining member gets a snapshot from its peers, and becomes a voter only if it can verify their signatures.
-// `present(id)` returns a running member. `run(ms, condition)` lets time pass, and returns whether the condition came
-// true.
+//
+// `clusterWithDDown` has the members a to d, of which d is down. They have decided three puts, and keep no log before a
+// snapshot. `present(id)` returns a running member. `run(ms, condition)` lets time pass, and returns whether the
+// condition came true.
 
 /** a, b and c consent to adding e as a voter, and e is started. */
 function addAndStartE(cluster: TallyCluster): void {
@@ -19,6 +21,7 @@ test('a joining member becomes a voter in an idle cluster, which decides nothing
   const cluster = clusterWithDDown()
 
   addAndStartE(cluster)
+  // a's snapshot covers everything that is decided, so no later entry can help e.
   const { snapshot, decided } = cluster.present('a').status
   expect(snapshot?.index).toBe(decided)
 
@@ -32,6 +35,7 @@ test("a joining member that cannot verify its peers' signatures stays a learner"
   Object.assign(cluster.present('e').core.effects, { verify: () => false })
 
   cluster.run(1000)
+  // e has got the snapshot, but the primary still lists it as a learner.
   expect(cluster.present('e').applied).toBeGreaterThan(0)
   expect(pbftStateOf(cluster, 'a').membership.learners).toEqual(['e'])
 })

@@ -5,6 +5,10 @@ import { systemLimits } from '../../../machine/system/limits.ts'
 
 // Under PBFT, a client signs its commands in batches. The machine keeps a table with a record of outcomes for each
 // client. These tests check that a batch is still applied at most once when that table reaches its limits.
+//
+// `batchOf(amounts)` signs a batch with one command for each amount. Unless its second argument says otherwise, it is
+// the same client's batch with the `sequence` number 1. `log.decide` applies batches to a machine that adds the amounts
+// to its `sum`. `missingOutcome` stands for an outcome that the table no longer has.
 
 test('the batch of an evicted client has no outcome, and is not applied again', () => {
   const log = new AdderLog({ limits: { ...systemLimits, clients: 1 } })
