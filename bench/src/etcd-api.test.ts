@@ -4,6 +4,9 @@ import { MessageWriter } from './protobuf.ts'
 
 // The benchmarks encode etcd's requests and decode its responses themselves. The expected bytes and the field numbers
 // here are derived from etcd's rpc.proto.
+//
+// In protobuf, a field begins with a tag: 8 times its number, plus 0 for an integer or 2 for bytes. Bytes are preceded
+// by their length. So `0a016b` is field 1 (0a) with one byte (01), "k" (6b), and `2007` is field 4 with the integer 7.
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
@@ -31,9 +34,15 @@ test('a transaction request is encoded', () => {
     failure: [{ range: { key: 'k' } }],
   })
 
-  const compare = '0a0710021a016b3000'
-  const success = '12051a030a016b'
-  const failure = '1a050a030a016b'
+  // Each of the three is a nested message, after its own tag and length.
+  const targetIsModRevision = '1002'
+  const comparedKey = '1a016b'
+  const modRevisionZero = '3000'
+  const compare = `0a07${targetIsModRevision}${comparedKey}${modRevisionZero}`
+  const deleteK = '1a030a016b'
+  const success = `1205${deleteK}`
+  const readK = '0a030a016b'
+  const failure = `1a05${readK}`
   expect(hex(request)).toBe(compare + success + failure)
 })
 

@@ -8,7 +8,13 @@ export type Outcome =
   | Thrown
   /** The command was applied. Its answer was too long to be kept in a snapshot. */
   | { readonly type: 'forgotten' }
-  /** The command did not run, because its idempotency key or its client's record did not allow that. */
+  /**
+   * The command did not run, because Synod could not make sure that it takes effect only once:
+   *
+   * - `key-reused`: its idempotency key was already used for another command.
+   * - `too-many-keys`: there is no space for another idempotency key.
+   * - `expired`: the cluster no longer remembers which of this client's calls it has applied.
+   */
   | { readonly type: 'refused'; readonly code: 'key-reused' | 'too-many-keys' | 'expired' }
 
 /** The command was rejected, because the user's `apply` has thrown this error. */
@@ -23,8 +29,8 @@ export interface Thrown {
   /** Set if the code or the data could not be kept. */
   readonly isIncomplete?: true
   /**
-   * Members normally vote on a rejection, in case a member with other code would apply the command. This is set if the
-   * log itself records the rejection, so that no vote is needed.
+   * Set if the error was read from the log, and so is the same on every member. Otherwise each member has run the
+   * command itself, and one with other code may not have thrown. The members then vote on whether to reject it.
    */
   readonly isLogged?: true
 }

@@ -54,14 +54,18 @@ const nothing = (): void => undefined
 export async function runParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   options: RunParticipantOptions<P, Message, Durable>,
 ): Promise<RunningParticipant<P>> {
+  // `group` has the validated membership: the members' IDs, and the address on which this participant listens.
   const group = groupOf(options)
   const { node, data, log = silent, onHalt = nothing, hashRate } = options
   const guardedLog = guardedLogger(log)
+
+  // Both of these are undefined without TLS.
   const certificates = certificatesIn(options)
   const credentials = certificates && new OwnCredentials(certificates, guardedLog, node)
 
-  // A miner's protocol needs `search`, so that is created first. It finds nothing before `search.begin()` below, and by
-  // then `onProofFound` leads to the protocol.
+  // `search` tries nonces for a proof-of-work protocol, and stays idle for any other. It reports a solution as if one
+  // of the protocol's timers had fired. Each of the two needs the other, so `onProofFound` starts as a placeholder. It
+  // is replaced below, before `search.begin()` lets the search run.
   let onProofFound: (timer: TimerName) => void = nothing
   const search = new HashSearch({ found: (timer) => onProofFound(timer), hashRate })
 
@@ -70,12 +74,14 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
 
   try {
     // `startMember` locks the directory, and then calls `open` with the clock, the disk and the network (the ports).
+    // So `opened` is set by the time that `startMember` returns.
     let opened: OpeningParticipant<P, Message, Durable> | undefined
     const running = await startMember({
       directory: data,
       listen: group.listen,
       tls: credentials && peerTls(credentials, group.members),
       log: guardedLog,
+      // Discard the traffic statistics of a peer that has left.
       forgetsFormerPeers: true,
       onHalt: (reason) => {
         search.close()
@@ -94,6 +100,8 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
     // later calls are dropped.
     onProofFound = (timer) => running.enter(() => participant.timeout(timer))
     search.begin()
+
+    // Start the periodic checks, for renewed certificate files and for silent joiners.
     credentials?.watch()
     const ticker = joiners && watchJoiners(joiners, running)
 

@@ -1,7 +1,7 @@
 /**
  * Reads a database's schema, for the checksums and checks that must cover every table. A virtual table, such as a
  * full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables, which are named after it: `notes_content`
- * for `notes`.
+ * for `notes`. Members compare checksums of their tables, to detect that their databases have diverged.
  *
  * @module
  */
@@ -14,7 +14,10 @@ export interface Table {
   readonly hasRowid: boolean
 }
 
-/** Selects the names of the columns with REAL affinity. It omits virtual tables, whose `rootpage` is 0. */
+/**
+ * Selects the names of the columns that hold floats. SQLite recognizes those by REAL, FLOA or DOUB in the declared
+ * type. The query omits virtual tables, whose `rootpage` is 0.
+ */
 export const floatColumnsQuery = `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
   WHERE owner.type = 'table' AND owner.rootpage > 0
     AND (field.type LIKE '%REAL%' OR field.type LIKE '%FLOA%' OR field.type LIKE '%DOUB%')`
@@ -44,8 +47,8 @@ export function columnsOf(db: DatabaseSync, table: string): string[] {
 }
 
 /**
- * Describes only those shadow tables that members can compare. The others hold the index itself, whose layout may
- * differ between SQLite versions even for the same data.
+ * A shadow table that members can compare. Other shadow tables hold the full-text index itself, whose layout may differ
+ * between SQLite versions even for the same data.
  */
 export interface Shadow {
   readonly name: string

@@ -40,16 +40,20 @@ test('the metrics count each call once, and follow the state and the peers', asy
     const samples = samplesOf(a)
     expect(samples).toMatchObject({
       ready: 1,
+      // With c down, the cluster of three cannot lose another member.
       failures_tolerated: 0,
       'member_healthy{member="b"}': 1,
       'member_healthy{member="c"}': 0,
       lag_entries: 0,
+      // A bucket counts the commands that took at most `le` seconds. Only the successful command is timed.
       'command_duration_seconds_bucket{le="0.000125"}': 0,
       'command_duration_seconds_bucket{le="+Inf"}': 1,
       'commands_rejected_total{code="thrown"}': 1,
       commands_unknown_total: 1,
       read_wait_seconds_count: 1,
+      // The members regularly compare their states, and the last comparison has covered all commands.
       uncompared_commands: 0,
+      // The timer `later` is set, and is not overdue.
       timers_pending: 1,
       timer_delay_seconds: 0,
       idempotency_keys: 1,

@@ -4,8 +4,9 @@ import type { Point } from './lanes-geometry.ts'
 // The colors, fonts and basic drawing operations that the painters of the timeline share. Bare numbers are pixels.
 
 /**
- * The CSS variables that the painter uses. `back` is the background. `asks` colors requests for support, such as votes,
- * and `gives` colors leaders and the data that they send. `hueNames` includes `broken`, the red of a failure.
+ * The names of the CSS variables that hold the timeline's colors. Most are neutral shades, such as `back` for the
+ * background. `asks` colors requests for support, such as votes, and `gives` colors leaders and the data that they
+ * send. `hueNames` adds further colors, such as `broken`, the red of a failure.
  */
 export const colorNames = [
   'back',
@@ -23,6 +24,13 @@ export type Colors = Readonly<Record<(typeof colorNames)[number], string>>
 
 export const axisFont = '400 12px system-ui, sans-serif'
 export const labelFont = '500 12px system-ui, sans-serif'
+
+/** Two texts are on different rows if their baselines are at least this far apart, which is the size of the font. */
+const rowHeight = 12
+/** Texts on the same row need a larger gap than this. */
+const textGap = 8
+/** A text fits into a space only if this much is left over. */
+const textPadding = 12
 
 interface TextStyle {
   readonly color: string
@@ -46,7 +54,11 @@ export class LanesCanvas {
 
   /** Whether a text at this place would keep clear of all texts drawn so far. */
   isFree(left: number, right: number, y: number): boolean {
-    return this.written.every((text) => Math.abs(text.y - y) >= 12 || left > text.right + 8 || right < text.left - 8)
+    return this.written.every((other) => {
+      const isOnOtherRow = Math.abs(other.y - y) >= rowHeight
+      const isBeside = left > other.right + textGap || right < other.left - textGap
+      return isOnOtherRow || isBeside
+    })
   }
 
   /** Draws a text with its baseline at `y`, unless the text is too wide or would overlap an earlier one. */
@@ -54,7 +66,7 @@ export class LanesCanvas {
     const { pen, colors } = this
     pen.font = labelFont
     const { width } = pen.measureText(text)
-    if (width + 12 > widthMax || !this.isFree(x, x + width, y)) return
+    if (width + textPadding > widthMax || !this.isFree(x, x + width, y)) return
 
     this.written.push({ left: x, right: x + width, y })
 

@@ -16,6 +16,7 @@ import { adversariesIn, rejectPerMemberVariables, type DevOptions, type Environm
 export async function clusterDev(options: DevOptions, environment: Environment): Promise<number> {
   checkDataDir(options.dataDir)
   rejectPerMemberVariables(environment)
+  // `unread` has an error message for each `ETCD_*` variable that Synod does not read, and that is unsafe to ignore.
   const [variableError] = options.unread ?? []
   if (variableError !== undefined) throw new UsageError(variableError)
 
@@ -27,6 +28,8 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   // Every engine (consensus protocol) except PBFT can run with a single member.
   if (nodes < initialMembers.min)
     throw new UsageError('--engine pbft needs at least four members to tolerate one Byzantine fault: add --nodes 4')
+
+  // A flag such as `--adversary m2=equivocate` makes a member misbehave. This maps each such member to its attack.
   const adversaries = adversariesIn(options)
 
   // The directory records these options, so that a later run can check that it describes the same cluster.
@@ -43,9 +46,10 @@ export async function clusterDev(options: DevOptions, environment: Environment):
     // A member that "equivocates" signs contradictory messages, after which the cluster cannot be restarted. So once
     // the cluster is ready, note that member's name in the directory, where the next run will find it.
     const equivocator = [...adversaries.keys()].find((name) => adversaries.get(name) === 'equivocate')
-    return await cluster.run(() => {
+    const onReady = (): void => {
       if (equivocator !== undefined) writeShape(dataDir, { ...shape, equivocator })
-    })
+    }
+    return await cluster.run(onReady)
   } finally {
     cluster.close()
   }

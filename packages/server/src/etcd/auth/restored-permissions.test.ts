@@ -7,6 +7,7 @@ import { mayLackUsersChange } from './restored-permissions.ts'
 
 // After a restart, a member trusts the permissions in its store only if they cannot lack a change that it has
 // acknowledged. An "undecided" command is in the member's log, but is not known to be committed.
+// `mayLackUsersChange(isRepairing, undecidedCommands)` returns true if the permissions cannot be trusted.
 
 const put = putOf(Buffer.from('k'), Buffer.from('v'))
 
@@ -30,6 +31,7 @@ describe('the restored permissions', () => {
 
   test('are not trusted if an undecided command changes the users', () => {
     const operation = { type: 'users', change: { type: 'userDelete', name: 'alice' } } as const
+    // The same change, wrapped in an operation that names the user who has asked for it.
     const asRoot = { type: 'caller', user: 'root', revision: 1, operation } as const
 
     expect(mayLackUsersChange(isRepairing, [commandOf(put), commandOf(put, operation)])).toBe(true)

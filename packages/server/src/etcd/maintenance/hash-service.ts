@@ -7,6 +7,7 @@ import { readLocal } from '../reads.ts'
 
 // The handlers of Maintenance/HashKV and Maintenance/Hash, with which an operator compares the data of members.
 
+/** The parts of the server that the handlers use. `responses` encodes a response, and `access` checks permissions. */
 type Parts = Needs<'member' | 'responses' | 'access'>
 
 /** The bytes to hash per tick. */
@@ -31,13 +32,16 @@ export function hashAll(etcd: Parts, call: Unary, message: Uint8Array): void {
 type HashResponseName = 'HashResponse' | 'HashKVResponse'
 
 function beginHash(etcd: Parts, call: Unary, revision: number, responseName: HashResponseName): void {
+  // `readLocal` calls back once this member may serve its own data. Only a member that has just started has to wait.
   readLocal(etcd.member, call, () => {
-    // Only root may ask. That is checked again here, because a member that has just started may have learned only while
-    // `readLocal` waited that authentication is enabled.
-    const hasherOrError = etcd.access.checkRight(call, 'root') ?? etcd.member.store.hashKv(revision)
-    // Only an error has a `type`.
-    const isError = 'type' in hasherOrError
-    if (isError) return refuse(call, hasherOrError)
+    // Only root may ask. That was checked when the call arrived, but the member may have learned only during the wait
+    // that authentication is enabled.
+    const permissionError = etcd.access.checkRight(call, 'root')
+    if (permissionError !== undefined) return refuse(call, permissionError)
+
+    // The store returns an error if it cannot read that revision. Only an error has a `type`.
+    const hasherOrError = etcd.member.store.hashKv(revision)
+    if ('type' in hasherOrError) return refuse(call, hasherOrError)
 
     stepHash(etcd, call, hasherOrError, responseName)
   })
@@ -49,7 +53,10 @@ function stepHash(etcd: Parts, call: Unary, hasher: StateHash, responseName: Has
 
   // Only the last step returns the hash.
   const hash = hasher.step(hashStepBytes)
-  if (hash === undefined) return void setImmediate(() => stepHash(etcd, call, hasher, responseName))
+  if (hash === undefined) {
+    setImmediate(() => stepHash(etcd, call, hasher, responseName))
+    return
+  }
 
   // Before the first compaction, the store has a `compactRevision` of 0, but etcd reports -1.
   const fields = { hash, compactRevision: hasher.compactRevision || -1, hashRevision: hasher.revision }

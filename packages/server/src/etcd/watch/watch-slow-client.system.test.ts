@@ -6,7 +6,8 @@ import { WatchStream } from './watch-stream.ts'
 
 // A member buffers nothing for a client that does not read its watch stream. `SlowCall` stands in for the connection,
 // and records the responses. While `isFull` is set, it reports after each that the client is not reading.
-// `stream.writable()` reports that it reads again, and `settle` lets the member deliver what it can.
+// `stream.writable()` reports that it reads again, and `settle` lets the member deliver what it can. `call.isPaused`
+// says that the member has stopped reading the client's requests.
 
 /** An encoded `WatchRequest` whose field 3, the progress request, is empty. */
 const progressRequest = Uint8Array.of(0x1a, 0)
@@ -38,6 +39,7 @@ test('a client that does not read gets only one more response, and misses no eve
   // A new store has revision 1, so the first put has revision 2.
   const revisions = call.sent.flatMap(({ events }) => events.map(({ kv }) => kv.modRevision))
   expect(revisions).toEqual(Array.from({ length: 60 }, (_, i) => i + 2))
+  // The events were batched: 60 values of 60 kB need only a few responses of 1 MiB.
   expect(call.sent.length).toBeLessThan(10)
 
   // Cancelling the stream removes its watch.
@@ -63,7 +65,7 @@ test('a client that does not read has its requests paused, and gets its progress
   stream.writable()
   stream.message(progressRequest)
   await settle()
-  // The confirmation of watch 0, and then a single progress response, whose watch ID is -1.
+  // The confirmation of watch 0, and then one response for all progress requests. A progress response has watch ID -1.
   expect(call.sent.map(({ watchId }) => watchId)).toEqual([0n, -1n])
   stream.cancelled()
 })

@@ -62,6 +62,7 @@ export class StoreHistory {
       const keysAfter = new Set(after.map(({ key }) => keyText(key)))
       const written = after.filter(({ modRevision }) => modRevision === revision)
       const deleted = before.filter(({ key }) => !keysAfter.has(keyText(key)))
+      // The store reports a deletion as a key with version 0, a tombstone.
       const tombstones = Array.from(deleted, (kv) => ({ ...kv, value: noBytes, version: 0, lease: 0n }))
       this.changed(revision, [...written, ...tombstones])
     }
@@ -79,6 +80,7 @@ export class StoreHistory {
       changes.push({ key, checksum: isDeletion(kv) ? undefined : nativeChecksum(kv.value) })
     }
 
+    // `isExplained` is set once the revision's cause is known: a write that got a response, or the end of a lease.
     const revision = { at: this.loop.now, changes, isExplained: false }
     this.revisions.set(revisionNumber, revision)
     this.writes.revisionCreated(revision)
@@ -109,7 +111,9 @@ export class StoreHistory {
 
     const owner = this.leases.owners.get(id)
     const text = (): string => expiryText(id, owner, deletion, revisionNumber)
-    this.timeline.note(clusterSource, text, deletion === undefined ? 'routine' : 'incident', owner)
+    // The importance decides which lines are kept when a long timeline is shortened.
+    const importance = deletion === undefined ? 'routine' : 'incident'
+    this.timeline.note(clusterSource, text, importance, owner)
   }
 
   /** The changes of a revision, even if the store has compacted it. */

@@ -3,18 +3,23 @@ import { bitsOf, type Space } from '../space.ts'
 import type { Finding, Path } from './path.ts'
 import type { SearchOptions } from './search-run.ts'
 
-// Tracks which properties a search has settled so far, and describes the results.
+// Tracks which properties the model checker's search has decided so far. A `Space` is the model that is searched: its
+// states, each encoded as integers, and its list of properties. There are three kinds of property:
+//
+// - `always` must hold in every state, so one state that violates it decides it.
+// - `sometimes` must hold in some state, so one state that satisfies it decides it.
+// - `eventually` is about whole runs. No single state decides it, so it is not tracked here.
 
-/** Describes a path to a state that decides a property. */
+/** As a mask of properties, -1 has all bits set. */
+const allProperties = -1
+
+/** Describes a path to a state that decides the property with the index `property`. */
 export function describeFinding(space: Space, property: number, { start, steps, state }: Path): Finding {
   const { name = '', kind = 'always' } = space.properties[property] ?? {}
   return { property: name, kind, text: space.finding(state, property), start, path: steps }
 }
 
-/**
- * The decided properties, each with the first state that decides it. A state decides an `always` property by violating
- * it, and a `sometimes` property by satisfying it.
- */
+/** The decided properties, each with the first state that decides it. */
 export class Decided {
   /** The indexes of each decided property and of the state that decided it, in the order of discovery. */
   readonly decisions: { readonly property: number; readonly stateIndex: number }[] = []
@@ -34,13 +39,16 @@ export class Decided {
   }
 
   /**
-   * Records the open properties that a state decides, and returns whether the search must stop at that state. With
-   * `violation`, it stops if the state violates an `always` property, and with `together` if it decides all properties.
+   * Records the open properties that a state decides, and returns whether the search must stop at that state. That
+   * depends on `stop`:
+   *
+   * - `violation`: it stops if the state violates an `always` property.
+   * - `together`: it stops if this one state decides all of the user's properties, whatever earlier states did.
+   * - `never`: it goes on.
    */
   examine(state: Int32Array, index: number, stop: SearchOptions['stop']): boolean {
-    // A property that is decided needs no further checks. The exception is `together`, for which one state must decide
-    // all properties, whatever earlier states did. -1 has all bits set.
-    const propertiesToCheck = stop === 'together' ? -1 : this.open
+    // Only `together` needs to check a property again that an earlier state has decided.
+    const propertiesToCheck = stop === 'together' ? allProperties : this.open
     // `judge` returns the mask of those among them that this state decides.
     const decided = this.space.judge(state, propertiesToCheck)
     const newlyDecided = decided & this.open

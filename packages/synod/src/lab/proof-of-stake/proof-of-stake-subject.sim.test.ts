@@ -5,6 +5,9 @@ import { rulesFor } from './stake-world.ts'
 
 // Goal: despite network, clock, disk and machine faults, and fewer than a third of Byzantine validators, finalized
 // blocks are never reverted, no honest validator is slashable, and finality resumes. Method: random simulator runs.
+//
+// `drawPlan` draws the script of a run from a seed. A coverage goal is a situation that the runs must have met, so that
+// their passing means something.
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
@@ -27,11 +30,15 @@ test('random runs violate no invariant and reach the coverage goals', () => {
 })
 
 // While nothing is finalized, validators that seem absent lose stake, which is called a leak. So in a long partition,
-// both sides may finalize their own blocks although nobody has misbehaved. "Accountable safety" allows such a conflict.
+// both sides may finalize their own blocks although nobody has misbehaved. The invariant "accountable safety" normally
+// blames conflicting finalized blocks on misbehaving validators. It must make an exception for this case.
 test('a stake that has leaked to zero is not mistaken for a violation of accountable safety', () => {
-  const drawn = drawPlan(proofOfStakeSubject, 3, { nodes: 4, duration: 3000, without: 'all' })
+  // Start from a plan without any faults. Its timing is replaced below, and one partition is added.
+  const seed = 3
+  const drawn = drawPlan(proofOfStakeSubject, seed, { nodes: 4, duration: 3000, without: 'all' })
   // With short epochs and a small `leakQuotient`, each half of the partition soon leaks the other half's whole stake.
   const proofOfStake = rulesFor(drawn.nodes, { blockInterval: 100, slotsPerEpoch: 2, leakQuotient: 3, maturity: 0 })
+  // All four validators have the same stake, so neither half has the two thirds that finality needs.
   const stakes = Object.fromEntries(drawn.nodes.map((id) => [id, 32e9]))
   const balances = Object.fromEntries(drawn.nodes.map((id) => [id, 100]))
   // The partition separates a and b from c and d.

@@ -10,13 +10,19 @@ export { selfishRound } from './selfish-miner.ts'
 export { withheldBlocks, type SelfishState } from './selfish-strategy.ts'
 export { timewarp } from './timewarp.ts'
 
-// A plan's settings are validated against a sample that has every setting. Only the names and types in the sample
-// matter, and not its values. `power` is the miners' total hash rate, and `liars` lists those that forge blocks.
-const proofOfWork = { ...defaultProofOfWorkOptions, maturity: 0 }
+// The settings that a user gives for a simulated run are validated against this sample, which has every setting. Only
+// its names and types matter, and not its values.
+const sampleSettings = {
+  ...sharedSettingSamples,
+  proofOfWork: { ...defaultProofOfWorkOptions, maturity: 0 },
+  /** The miners' total hash rate. */
+  power: 1,
+  /** The miners that forge blocks. */
+  liars: ['a'],
+}
 
+/** Registers proof of work with the simulator, as a `subject` (a system under test). The model checker has no model. */
 export const proofOfWorkEntry: ProtocolEntry = {
-  subjects: [
-    registerSubject(proofOfWorkSubject, { settings: { ...sharedSettingSamples, proofOfWork, power: 1, liars: ['a'] } }),
-  ],
+  subjects: [registerSubject(proofOfWorkSubject, { settings: sampleSettings })],
   models: [],
 }

@@ -10,7 +10,10 @@ import { paymentOf, type Give } from '../chains/account-owner.ts'
 import { brokenByContent, meetsTarget } from './block-rules.ts'
 import { revealsWithheld, blocksToPublish, publicHeight, type SelfishState } from './selfish-strategy.ts'
 
-/** A payment order for hand-written plans. Sending one payer's orders to two nodes can cause a double spend. */
+/**
+ * An order to make a payment, for a hand-written plan (the script of a simulated run). Sending one payer's orders to
+ * two nodes can cause a double spend.
+ */
 interface Order extends Give {
   /** The position of the payer among the nodes. Default: the node that gets the order. */
   readonly from?: number
@@ -36,7 +39,8 @@ export class SimulatedMiner extends ProofOfWork {
     options: ProofOfWorkOptions,
     signerOf: (payer: NodeId) => Signs = () => env,
   ) {
-    // The production code announces every new block, so the environment must filter out withheld ones.
+    // The production code announces every new block with `sendAhead`, which sends without waiting for the disk. So it
+    // gets an `overlay` of the environment, in which that one method drops any message about a withheld block.
     const sendAhead: typeof env.sendAhead = (to, message, ...rest) => {
       if (!revealsWithheld(message, this.state, env.self)) env.sendAhead(to, message, ...rest)
     }
@@ -80,6 +84,7 @@ export class SimulatedMiner extends ProofOfWork {
     const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
     const wasKept = isKept()
     const blockTimeMs = block.time * 1000
+    // A block's timestamp may be ahead of the node's clock by at most `aheadMax`.
     const isFromFuture = blockTimeMs - env.date() > options.aheadMax
 
     const isConnected = super.take(block)
@@ -94,9 +99,14 @@ export class SimulatedMiner extends ProofOfWork {
     const { chain, state, options } = this
     const parent = chain.tree.get(block.parent)
     if (parent === undefined || block.payments.length > 0) return false
-    return meetsTarget(block) && brokenByContent(block, parent, state.tree, options) === undefined
+
+    const hasProofOfWork = meetsTarget(block)
+    if (!hasProofOfWork) return false
+    const brokenRule = brokenByContent(block, parent, state.tree, options)
+    return brokenRule === undefined
   }
 
+  /** Sends withheld blocks to all other nodes. `wanted` tells a receiver which block to catch up to. */
   private publish(blocks: readonly Block[]): void {
     const last = blocks.at(-1)
     if (last === undefined) return

@@ -2,16 +2,26 @@ import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import { partsOf, readClient, readKey, readTime, writeParts } from './fields.ts'
 import type { CommandOperation } from './operations.ts'
 
-// Writes and reads the fields of a command in the _plain_ encoding of log operations, which is used from cluster
-// level 2 on. plain-encoding.ts writes the operation's kind before them.
+// Writes and reads a user's command as it is stored in the log. This format is called the _plain_ encoding. A cluster
+// uses it once upgrades have raised its feature level to 2. The fields are, in order:
+//
+// - `session` and `sequence` identify the call, so that it takes effect once even if it is proposed again.
+// - `lowest` says that the proposer no longer waits for any command with a lower sequence number.
+// - `text` is the user's encoded command.
+// - One byte of flags.
+// - Up to three optional _parts_: the proposer's time, an idempotency key, and the remote client that made the call.
+//   The flags 1, 2 and 4 say which of them are present.
 
 /**
- * A command has one byte of flags. The bits with the values 1, 2 and 4 come from `partsOf`, and say which optional
- * parts follow: a time, an idempotency key and a client. The bit with this value holds the field `isAmongDialects`.
+ * The flag for `isAmongDialects`. It means that the members have libraries, such as SQLite, whose versions behave
+ * differently. A command that depends on the difference is then rejected.
  */
 const amongDialectsBit = 8
 
-/** The field `isStrict` is not written, because it is always true at the levels that use this encoding. */
+/**
+ * `isStrict`, which has a command checked for mistakes in the user's code, is not written. It is always true in a
+ * cluster that uses this encoding.
+ */
 export function writeCommand(out: Writer, command: CommandOperation): void {
   out.u53(command.session)
   out.u53(command.sequence)

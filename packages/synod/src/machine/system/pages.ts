@@ -26,9 +26,11 @@ export interface Paged {
 }
 
 /**
- * Rows in numbered pages. Strings have two advantages over objects here. They are immutable, so a snapshot can keep the
- * old pages while commands replace them. And a million rows are only some tens of thousands of objects for the garbage
- * collector.
+ * Stores rows in numbered pages. A row includes its final line break.
+ *
+ * Keeping each page as a string, instead of each row as an object, has two advantages. Strings are immutable, so a
+ * snapshot can keep the old pages while commands replace them. And a million rows are only some tens of thousands of
+ * objects for the garbage collector.
  */
 export class Pages implements Paged {
   /** The total length of all pages. */

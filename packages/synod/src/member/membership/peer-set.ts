@@ -35,6 +35,9 @@ interface UnknownPeer {
  *   and the peer may be the new leader, so its requests must be accepted (also §4.1). Responses go to the address in
  *   its handshake. A Byzantine cluster refuses such peers.
  *
+ * A new member starts as a learner, which receives the log but does not vote. Until it knows a membership, it connects
+ * to its _introducers_: the peers through which it finds the cluster.
+ *
  * Each data directory has a random disk ID, which a peer states in its handshake, and which the membership records in
  * the peer's contact. A peer that returns with another disk has forgotten its votes. `knownDisks` detects that.
  */
@@ -81,8 +84,9 @@ export class PeerSet {
    * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
-    // A Byzantine cluster is exempt. Its learners publish their disk IDs only after they have caught up, so an ignored
-    // learner would wait forever.
+    // A message is ignored only if all three hold: its sender is a learner without a recorded disk, this member leads,
+    // and the cluster is not Byzantine. The learners of a Byzantine cluster publish their disk IDs only after they have
+    // caught up, so an ignored one would wait forever.
     return !this.learnersWithoutDisk.has(from) || !this.core.status.leading || this.core.faultModel.isByzantine
   }
 
@@ -98,8 +102,8 @@ export class PeerSet {
    */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
-    // There is nothing to do if neither membership has changed, with one exception: a repair at startup has just ended,
-    // and `removalBaseline` has yet to get its first value.
+    // There is normally nothing to do if neither membership has changed. But a member that starts with a repair has no
+    // `removalBaseline`. When the repair ends, the code below must run once more to set it.
     const hasBaselineIfPossible = repairing || this.removalBaseline !== undefined
     if (membership === this.newest && committedMembership === this.committed && hasBaselineIfPossible) return
 
@@ -122,7 +126,8 @@ export class PeerSet {
       return
     }
 
-    // A member has been removed if it was in the previous baseline, and is not in the new one.
+    // Advance the baseline, except during a repair. If that has changed it, the members that were only in the previous
+    // baseline have been removed.
     if (!repairing) this.removalBaseline = committedMembership
     if (previousBaseline !== undefined && this.removalBaseline !== previousBaseline)
       this.reportRemovals(previousBaseline, committedMembership)
@@ -145,6 +150,7 @@ export class PeerSet {
       const peer = this.unknownPeers.get(id)
       if (peer === undefined) continue
       this.unknownPeers.delete(id)
+      // `checkDisk` returns false if the member is known with another disk.
       if (!this.knownDisks.checkDisk(id, peer.disk)) this.requireHandshake(id)
     }
   }

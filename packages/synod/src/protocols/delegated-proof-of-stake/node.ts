@@ -14,7 +14,11 @@ import type { Durable, Message } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'
 
-/** The effects that `DelegatedProofOfStake` needs from its host. It must sign with the key for the node's name. */
+/**
+ * What `DelegatedProofOfStake` needs from its host, besides messages, timers and a journal. It reports final commands
+ * (`Decides`) and switches to another branch (`Reorganizes`), reads the wall clock (`Dated`), and signs (`Signs`). The
+ * host must sign with the key for the node's name.
+ */
 export type DelegatedProofOfStakeEnvironment = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
 
 /** The parts of a node that the rules in this folder work on. */
@@ -23,10 +27,11 @@ export interface Node {
   readonly env: DelegatedProofOfStakeEnvironment
   readonly nodes: readonly NodeId[]
   readonly options: DelegatedProofOfStakeOptions
+  /** The tree of all known blocks, and the _head_: the last block of the branch that this node follows. */
   readonly chain: Chain<Block, Branch>
 }
 
-/** A block in the tree, with the state of its branch. */
+/** A block in the tree, with the state of its branch as of that block, such as the elected producers. */
 export type Entry = TreeEntry<Block, Branch>
 
 /** The entry of a block that must be in the tree, such as the head or the last irreversible block. */

@@ -6,17 +6,22 @@ import { entryOf, type Node } from './node.ts'
 import { rememberProduced } from './producing.ts'
 import { forgetIrreversibleChoices, rememberChoice } from './voting.ts'
 
+// In delegated proof of stake, stakeholders elect the producers, which take turns to sign one block per time slot. A
+// stakeholder's signed vote is called a _choice_. A node keeps the blocks of all competing branches in a tree.
+
 /** Applies one journal record to a node that has not started yet. */
 export function restore(node: Node, record: Durable): void {
   const { state } = node
 
   switch (record.type) {
+    // The chain switches from the election rules of earlier releases to the current ("safe") ones at this slot.
     case 'rules':
       changeRules(node, record.safeElectionsFrom)
       break
     case 'block':
       restoreBlock(node, record.block)
       break
+    // This block has become irreversible, so the votes in it need no longer be kept for a later block.
     case 'decided':
       state.decided.push(record.id)
       state.irreversible = record.id
@@ -25,6 +30,7 @@ export function restore(node: Node, record: Durable): void {
     case 'produced':
       restoreProduced(node, record.block)
       break
+    // This node has cast a vote.
     case 'voted':
       rememberChoice(node, record.choice)
       break
@@ -39,6 +45,8 @@ function restoreBlock(node: Node, block: Block): void {
   const { state, chain } = node
   if (chain.tree.has(block.id)) return
 
+  // The tree stores each block with the state of its branch. `extendBranch` computes that state from the parent's, and
+  // returns undefined for an invalid block.
   chain.tree.restore(block, (parent) => present(extendBranch(node, parent, block), 'a stored block is valid'))
   // `open` lists the restored blocks, from which the node chooses its head when it starts.
   state.open.push(block.id)

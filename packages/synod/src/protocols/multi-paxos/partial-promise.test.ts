@@ -4,7 +4,8 @@ import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-mem
 // A large promise is sent in parts. Each reports the accepted values `from` one slot `through` another, and the last
 // part has no `through`. The leader requests the next part with another `prepare`, and skips slots that it has decided.
 //
-// The test plays the peers of member a. `take(type)` removes and returns the messages that a has sent.
+// The test plays the peers of member a. `campaign()` makes a send its `prepare` requests. `promise(peer)` and
+// `accepted(peer, slots)` deliver that peer's responses. `take(type)` removes and returns the messages that a has sent.
 
 test('the rest of a partial promise is requested from the first undecided slot', () => {
   const member = new OneMember(['a', 'b', 'c'])
@@ -14,11 +15,13 @@ test('the rest of a partial promise is requested from the first undecided slot',
   const first = { slot: 1, ballot: { round: 0, id: 'c' }, value: commandOf('x', 0) }
   member.receive('c', { type: 'promise', ballot, from: 1, through: 1, accepted: [first], decided: 0 })
 
-  // With b, the member wins the election and decides the slots 1 and 2.
+  // With b's complete promise, the member wins the election. It proposes c's value in slot 1 and an entry of its own in
+  // slot 2, and b accepts both.
   member.promise('b')
   member.accepted('b', [1, 2])
   expect(member.state.decided).toBe(2)
 
+  // At its next heartbeat, the leader asks c for the rest. c stopped before slot 2, but that slot is decided by now.
   member.take('prepare') // Discards the earlier requests.
   member.timeout('heartbeat')
   const [request] = member.take('prepare')

@@ -6,6 +6,10 @@ import { entryOf, type Validator } from './validator.ts'
 import type { Vote } from './vote.ts'
 import { votesFrom } from './received-votes.ts'
 
+// Time is divided into slots, and each slot has one leader that may produce a block. A fixed number of slots form an
+// epoch, whose first block is its checkpoint. Validators vote for a checkpoint (the vote's `target`) once per epoch,
+// and blocks carry those votes.
+
 /**
  * Produces the block for the current time slot if this validator is the slot's leader, unless it already did so before
  * a restart.
@@ -17,7 +21,9 @@ export function produce(node: Validator): void {
   // The genesis block's ID identifies the blockchain. It seeds the draw of leaders, and is signed with each block.
   const genesisId = state.ledger.chain
   const isLeader = leaderAt(slot, genesisId, options) === env.self && hasStake(parent, env.self)
-  if (!isLeader || slot <= parent.block.slot || state.producedSlots?.[slot] === true) return
+  const isAfterParent = slot > parent.block.slot
+  const hasProduced = state.producedSlots?.[slot] === true
+  if (!isLeader || !isAfterParent || hasProduced) return
 
   // A `Branch` has the stakes and votes as of some block. Compute it for the new block, which has no ID yet. If epochs
   // have ended since the parent, we may have lost our stake for not voting, so check the stake again.
@@ -61,6 +67,7 @@ function votesFor({ state }: Validator, branch: Branch): Vote[] {
   const guilty = new Set([...Object.keys(state.proofs), ...Object.keys(state.equivocations)])
 
   const chosen: Vote[] = []
+  // A block may include only votes for the previous epoch and the current one.
   const [previousCheckpoint] = branch.checkpoints
   const recent = Object.values(state.votes).flatMap((votes) => votesFrom(votes, previousCheckpoint.epoch))
   for (const vote of recent) {

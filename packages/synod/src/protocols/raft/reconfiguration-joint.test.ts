@@ -51,6 +51,8 @@ describe('a cluster that begins in a joint phase', () => {
     world.elect('a')
     world.run(5000)
     expect(world.raft('a').status.committedMembership.outgoing).toEqual(['a', 'd', 'e'])
+
+    // Only an empty change is accepted now. Its entry follows the leader's no-op, which has index 1.
     expect(world.change('a', { type: 'remove', id: 'b' })).toMatchObject({ code: 'pending' })
     expect(world.change('a')).toEqual({ index: 2 })
 
@@ -63,11 +65,14 @@ describe('a cluster that begins in a joint phase', () => {
 })
 
 test('a change of several voters is joint, and takes two entries', () => {
+  // Entry 1 is the no-op of the leader a. Entry 2 adds the learner d, with the address "at d".
   const world = withLearner(withLeader(['a', 'b', 'c']), 'd')
 
+  // Entry 3 begins the joint phase, during which no other change is accepted.
   expect(world.change('a', { type: 'promote', id: 'd' }, { type: 'remove', id: 'c' })).toEqual({ index: 3 })
   expect(world.change('a', { type: 'remove', id: 'b' })).toMatchObject({ code: 'pending' })
 
+  // The leader ends the phase with entry 4.
   world.run(500)
   expect(world.raft('a').status).toMatchObject({
     lastIndex: 4,

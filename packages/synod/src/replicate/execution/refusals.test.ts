@@ -15,6 +15,9 @@ import { Rejected, Unknown } from '../../core/index.ts'
 //
 // These tests check that a call is reported as `Rejected` only if none of its attempts can be applied. They deliver the
 // messages between member a and the leader b by hand, and end b's jobs in place of its executor.
+//
+// `startCall` returns once the first attempt is in `a.outbox`. An outbox lists all messages that a member has sent, so
+// b's has its refusals. `responses` lists what the caller has been told. `learn` changes a member's view of who leads.
 
 const noSpace: Rejected = new Rejected('the disk is full', { code: 'no-space' })
 
@@ -73,6 +76,7 @@ test('a duplicate of an accepted request is not refused', async () => {
   b.receive(a.outbox[0])
   b.jobs[0]?.applied()
 
+  // A member that does not lead would normally refuse, but this call has already been applied.
   b.learn({ leading: false })
   b.receive(a.outbox[0])
 
@@ -83,6 +87,7 @@ test('a duplicate is not refused after the leader has restarted', async () => {
   const { time, a, b } = await startCall()
   b.receive(a.outbox[0])
 
+  // The new process cannot know whether the previous one has applied the call.
   const restarted = new ScriptedProcess('b', time, { isLeading: false })
   restarted.receive(a.outbox[0])
 

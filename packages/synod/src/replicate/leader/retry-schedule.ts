@@ -4,8 +4,9 @@ import { present } from '../../core/index.ts'
 const pausesMs = [1000, 2000, 4000, 8000, 16_000, 32_000, 60_000]
 
 /**
- * Decides when the leader tries a failed effect again. Effects are known here only by their IDs. Each further failure
- * of an effect makes its pause longer.
+ * Decides when the leader tries a failed effect again. An effect is an action in the outside world, such as sending an
+ * email, that a command has requested and the leader carries out. Effects are known here only by their IDs. Each
+ * further failure of an effect makes its pause longer.
  */
 export class RetrySchedule {
   /** How often each effect has failed. */

@@ -120,8 +120,9 @@ export class Checkpointer {
     // The rest is rule 1: no reading that was proposed so far may be beyond the lease's `renewedBy`.
     if (renewedBy !== undefined) return renewedBy >= this.reading.time
 
-    // A new lease has no `renewedBy` yet. It will get the time of the first reading after its grant, so only a second
-    // reading can be beyond it. There is no second one yet if the lease was granted after the last reading but one.
+    // A new lease has no `renewedBy` yet, and will get the time of the first reading after its grant. So rule 1 holds
+    // until a second reading is taken. For example, suppose that the last two readings covered the grants through 5 and
+    // through 8. Lease 7 has seen one reading, and may be renewed. Lease 4 has seen both, and must wait.
     return grantedAt > this.previousGrantedThrough
   }
 
@@ -169,6 +170,7 @@ export class Checkpointer {
     return false
   }
 
+  /** Proposes a checkpoint with the queued renewals. Only one checkpoint is in flight at a time. */
   private propose(): void {
     if (this.isInFlight) return
     this.isInFlight = true
@@ -230,6 +232,7 @@ export class Checkpointer {
       waiting.push(...callbacks)
     }
 
+    // Any renewals that did not fit get another checkpoint right after this one.
     this.isNextUrgent = this.renewals.size > 0
     return { renewed, waiting }
   }

@@ -25,7 +25,7 @@ test('while it grows, the cache either finds a key or defers to the tree', () =>
     cache.keep(id, hashOf(key))
 
     // An earlier key has its own ID, unless the result is undefined, which defers to the tree.
-    const old = i >>> 1
+    const old = Math.floor(i / 2)
     const found = cache.find(keyOf(old), hashOf(keyOf(old)))
     if (found === undefined) leftToTree++
     else expect(found).toBe(ids[old])
@@ -34,6 +34,7 @@ test('while it grows, the cache either finds a key or defers to the tree', () =>
     const nextKey = keyOf(i + 1)
     expect(cache.find(nextKey, hashOf(nextKey))).toBeOneOf([absent, undefined])
   }
+  // A cache that always deferred would pass the checks above. It must find more than four keys in five.
   expect(leftToTree).toBeLessThan(1000)
 
   // A key that was dropped is not found either.
@@ -65,5 +66,6 @@ test('the cache rules out most absent keys, even after evictions and growth', ()
 
   const leftToTree = keys.slice(0, 1000).filter((key) => cache.find(key, hashOf(key)) === undefined)
 
+  // For more than nine in ten of the absent keys, no search of the tree is needed.
   expect(leftToTree.length).toBeLessThan(100)
 })

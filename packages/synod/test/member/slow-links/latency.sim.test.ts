@@ -10,7 +10,7 @@ import { regionalLink, startLedByA, syncTime, type LinkedCluster } from '../../f
 // `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
 // drops it by returning false.
 
-/** The ideal latency of a write at the leader, over regional links. */
+/** The ideal latency of a write at the leader: a round trip of 60 ms to a follower, and a disk sync of 2 ms. */
 const idealWriteAtLeader = regionalLink.roundTrip + syncTime
 /** A follower's write needs another round trip, to the leader and back. */
 const idealWriteAtFollower = idealWriteAtLeader + regionalLink.roundTrip
@@ -31,6 +31,8 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
   test('callers that begin together with large values do not keep waiting for each other', () => {
     const { cluster } = startLedByA(engine, { links: regionalLink })
     const latencies: number[] = []
+    // One caller at the follower b, which starts its next write as soon as the last one is applied. `act` runs a
+    // function as an event of that member.
     const keepWriting = (): void => {
       const began = cluster.now
       const applied = (): void => {
@@ -43,8 +45,12 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     const callers = 16
     for (let caller = 0; caller < callers; caller++) cluster.act('b', keepWriting)
 
-    expect(cluster.run(10_000, () => latencies.length >= 6 * callers)).toBe(true)
-    // The first two rounds spread the callers out. A value is sent twice: to the leader, and from there.
+    // In a round, each caller writes once.
+    const rounds = 6
+    expect(cluster.run(10_000, () => latencies.length >= rounds * callers)).toBe(true)
+
+    // At first the values queue up on the link, which spreads the callers out. After two rounds, a write should only
+    // wait for its own value to be sent twice: to the leader, and from there.
     const afterTwoRounds = latencies.slice(2 * callers)
     const sendTime = 8 // For 100,000 bytes at 100 Mbit/s.
     expect(Math.max(...afterTwoRounds)).toBeLessThan(1.15 * (idealWriteAtFollower + 2 * sendTime))
@@ -101,6 +107,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have no
 
     timeWrites(['a'], { bytes: 100, count: 1000, interval: 0.25 })
 
+    // The 1,000 writes must have been combined into a few log entries.
     const entriesForAllWrites = cluster.present('a').status.lastIndex - before
     expect(entriesForAllWrites).toBeLessThan(20)
   })

@@ -3,13 +3,20 @@ import { present, type NodeId } from '../../../src/core/index.ts'
 import type { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 import { restart, startWithThreeWrites, untilWatermarksAreSaved } from '../../fixtures/member/watermark-cluster.ts'
 
-// A member whose directory was _reverted_ to an older copy notices that before it votes or acknowledges a write. It
-// reports to its peers how far its journal has reached, its _watermark_, and they repeat that when it connects again.
-// A watermark names its _run_, the life of one process, by an _epoch_ that counts the starts.
+// A member whose directory was _reverted_ to an older copy must notice that before it votes or acknowledges a write.
+// So each member tells its peers how far its journal has reached, which is its _watermark_. When it connects again, the
+// peers send that watermark back. If the journal has not reached it, the member halts.
 //
-// The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time.
+// A _run_ is the life of one process. A watermark names its run by an _epoch_, which counts the member's starts.
+//
+// The simulated cluster replicates a list of numbers, and starts with 1, 2 and 3:
+//
+// - `put(member, number)` appends one, and returns its position or the failure.
+// - `puts(from, to)` appends a range at the leader, and `putsAt(member, from, to)` at the given member.
+// - `present(id)` returns a running member.
+// - `run(ms, until)` lets time pass, and returns whether `until` became true.
+//
+// The tests copy a follower's disk and then append 4, so that going back to the copy loses a write.
 
 /** Copies a follower's disk, and returns the function that goes back to the copy. */
 function copyFollowerDisk(cluster: TallyCluster): { id: NodeId; revert: () => void } {
@@ -131,8 +138,11 @@ test('a member that is stopped just as it notices a revert records it first', ()
   const member = cluster.present(id)
   expect(cluster.run(500, () => member.state.lifecycle.type === 'reverted')).toBe(true)
 
+  // By the time that `stop` calls back, the revert must be among the member's saved records.
   let wasRecorded: boolean | undefined
-  member.stop(() => (wasRecorded = member.watermarks?.saved?.isReverted ?? false))
+  member.stop(() => {
+    wasRecorded = member.watermarks?.saved?.isReverted ?? false
+  })
   cluster.run(500)
 
   expect(wasRecorded).toBe(true)

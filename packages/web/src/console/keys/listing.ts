@@ -1,5 +1,3 @@
-// Lists and searches keys for the console. The store's keys are flat, and the console treats `/` as a folder separator.
-
 import type { Api } from '../api.ts'
 import { base64Of, bytesOf, prefixEnd, type Base64 } from '../bytes.ts'
 

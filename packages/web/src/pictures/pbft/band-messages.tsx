@@ -15,9 +15,22 @@ export const clientY = 67
 
 /** The text of a request's label is shortened to this width. */
 const labelTextWidth = 44
+/** A label is a rounded box that is centered on its replica's line. */
+const labelHeight = 20
+/** The client's arrow to a label starts this far into the band, and ends just above the box. */
+const clientArrowInset = 4
+const clientArrowEndAboveLine = labelHeight / 2 + 1
 
-/** `width` is the width of the band. */
+/** A narrower band gets narrower labels and margins. */
+function sizesFor(bandWidth: number): { readonly labelWidth: number; readonly margin: number } {
+  if (bandWidth > 130) return { labelWidth: 58, margin: 6 }
+  if (bandWidth > 90) return { labelWidth: 44, margin: 6 }
+  return { labelWidth: 36, margin: 3 }
+}
+
+/** Of the inherited props, `record` is the recorded run, `at` is the moment shown, and `width` is the band's width. */
 interface MessagesProps extends PictureProps {
+  /** How far the sequence number in the diagram has come. Its `requests` has each request's text, by digest. */
   readonly progress: Progress
   readonly band: Band
   /** The band's left edge. */
@@ -29,10 +42,7 @@ interface MessagesProps extends PictureProps {
 /** One band's arrows, and the labels that name the request at each sender or receiver. */
 export function Messages(props: MessagesProps): JSX.Element {
   const { part, band, left, width, yOf } = props
-  // A narrower band gets narrower labels and margins.
-  const mediumLabelWidth = width > 90 ? 44 : 36
-  const labelWidth = width > 130 ? 58 : mediumLabelWidth
-  const margin = width > 90 ? 6 : 3
+  const { labelWidth, margin } = sizesFor(width)
   const start = left + margin
   const end = left + width - margin
 
@@ -55,14 +65,17 @@ export function Messages(props: MessagesProps): JSX.Element {
       {[...labels].map(([id, text]) => (
         <g class="request-label">
           {band.phase === 'request' && (
-            <ClientArrow from={[start + 4, clientY]} to={[start + labelWidth / 2, yOf(id) - 11]} />
+            <ClientArrow
+              from={[start + clientArrowInset, clientY]}
+              to={[start + labelWidth / 2, yOf(id) - clientArrowEndAboveLine]}
+            />
           )}
           <rect
             class={part('label', band.phase, id)}
             x={labelX}
-            y={yOf(id) - 10}
+            y={yOf(id) - labelHeight / 2}
             width={labelWidth}
-            height={20}
+            height={labelHeight}
             rx={4}
           />
           <text x={labelX + labelWidth / 2} y={yOf(id)}>
@@ -84,7 +97,8 @@ function labelsOf({ record, at, band, progress }: MessagesProps, isAtReceivers: 
 
   for (const { message, digest } of band.arrows) {
     // A faulty replica may vote differently to each receiver, so no single label fits it.
-    if (isVote && record.liars.includes(message.from)) continue
+    const isFromFaultyReplica = record.liars.includes(message.from)
+    if (isVote && isFromFaultyReplica) continue
 
     // A client's request has no digest, but its own text. Any other message without one names no request.
     const textWithoutDigest = band.phase === 'request' ? message.text : 'none'

@@ -18,14 +18,21 @@ export const headHeight = 84
 const bandWidthMin = 96
 /** The column for the replies has no labels, so it gets only this fraction of the others' width. */
 const replyShare = 0.75
+/** A column's background leaves this gap at its left, right and bottom. */
+const bandInset = 2
+/** The background begins below the row that names the views. */
+const bandTop = 18
 
+/** Of the inherited props, `record` is the recorded run, and `at` is the moment shown. */
 interface DiagramProps extends PictureProps {
+  /** The sequence number that is shown, and the bands of its messages so far. */
   readonly progress: Progress
   readonly laneHeight: number
 }
 
 export function Diagram(props: DiagramProps): JSX.Element {
   const { record, at, width, part, progress, laneHeight } = props
+  // The columns take the width to the right of the replicas' names.
   const space = width - namesWidth - 2
 
   const bands = bandsThatFit(progress, space, props.isPhone === true)
@@ -36,6 +43,8 @@ export function Diagram(props: DiagramProps): JSX.Element {
   const spanOf = (phase: string): number => (phase === 'reply' ? replyShare : 1) * bandWidth
   // In a narrow column, a title such as "pre-prepare" is broken after its hyphen.
   const titleLines = (phase: string): string[] => (bandWidth < bandWidthMin ? phase.split(/(?<=-)/) : [phase])
+  // Each view is named once, above its first column.
+  const beginsView = (view: number, column: number): boolean => view !== bands[column - 1]?.view
 
   // Wide columns get a larger font.
   const isRoomy = bandWidth > 130
@@ -49,19 +58,19 @@ export function Diagram(props: DiagramProps): JSX.Element {
         <g class={phase} transform={`translate(${namesWidth + i * bandWidth} 0)`}>
           <rect
             class={`band ${part('band', phase, `view-${view}`)}`}
-            x={2}
-            y={18}
-            width={spanOf(phase) - 4}
-            height={height - 20}
+            x={bandInset}
+            y={bandTop}
+            width={spanOf(phase) - 2 * bandInset}
+            height={height - bandTop - bandInset}
             rx={6}
           />
-          {view !== bands[i - 1]?.view && (
+          {beginsView(view, i) && (
             <text class="view-title" x={4} y={7}>
               View {view}
             </text>
           )}
           {titleLines(phase).map((line, row, lines) => (
-            <text class="band-title" x={spanOf(phase) / 2} y={44 + 13 * row - 7 * lines.length}>
+            <text class="band-title" x={spanOf(phase) / 2} y={titleY(row, lines.length)}>
               {line}
             </text>
           ))}
@@ -84,6 +93,14 @@ export function Diagram(props: DiagramProps): JSX.Element {
       />
     </svg>
   )
+}
+
+/** The position of one line of a column's title. The first line moves up by about half a line for each further one. */
+function titleY(row: number, lineCount: number): number {
+  const singleLineY = 37
+  const lineHeight = 13
+  const firstLineY = singleLineY - 7 * (lineCount - 1)
+  return firstLineY + lineHeight * row
 }
 
 function currentViewOf({ bands }: Progress): number {

@@ -26,9 +26,12 @@ export function shownCalls({ record, at, since: previousStepAt, scene }: Picture
   const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
   if (picked !== undefined) return picked.filter((call) => call.at <= at)
 
-  // Otherwise a request is shown if it still waits, or has ended since the previous step.
-  const isCurrent = (call: Call): boolean =>
-    call.ended === undefined || (call.ended.at > previousStepAt && !isMereInput(call))
+  // Otherwise a request is shown if it still waits, or has ended since the previous step. `ended` says when and how a
+  // request ends, and is undefined if it is still open at the end of the recording.
+  const isCurrent = (call: Call): boolean => {
+    if (call.ended === undefined) return true
+    return call.ended.at > previousStepAt && !isMereInput(call)
+  }
 
   // In free play, any request to a protocol that decides a single value is shown, so that its card can tell the
   // decision.
@@ -43,7 +46,7 @@ function isMereInput({ at: startedAt, ended }: Call): boolean {
   return ended !== undefined && ended.at <= startedAt && ended.how === 'ok' && ended.told === undefined
 }
 
-/** The CSS class and the last line of a client's card. */
+/** The CSS class and the last line of a client's card. `decision` is the result of `decisionToTell`. */
 export function outcomeOf(
   { ended }: Call,
   at: number,

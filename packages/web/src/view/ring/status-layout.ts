@@ -26,6 +26,13 @@ const statusGap = 9
 const sideShift = 8
 /** Two members count as level if their heights differ by no more than this. */
 const levelTolerance = 1
+/** How far the last baseline of a text above a member is raised, which leaves space for letters such as "g". */
+const baselineLift = 5
+/** How far a text at the side may reach beyond the drawing's border. */
+const borderOverhang = 4
+
+/** A member is at the far left or right if its distance from the center exceeds this share of the ring's half width. */
+const sideShare = 0.9
 
 export interface StatusProps extends PictureProps {
   readonly id: NodeId
@@ -55,7 +62,7 @@ export function layOutStatus(props: StatusProps): StatusLayout {
   const { scene, id, seating, space } = props
   const { center, ellipse } = seating
   const { x, y } = seating.place(id)
-  const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
+  const isAtSide = Math.abs(x - center.x) > sideShare * ellipse.axes.x
   const isAbove = y < center.y - levelTolerance
   const radius = seating.radius + (scene?.quorums === undefined ? 0 : outlineAllowance)
 
@@ -64,7 +71,10 @@ export function layOutStatus(props: StatusProps): StatusLayout {
     : { lines: [shortStatus(props)], shiftX: 0, gap: radius + statusGap }
 
   // Above the member, the last line is at the distance `gap`. Below it, the top of the first line is.
-  const firstBaseline = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
+  const lastBaselineIfAbove = -gap - baselineLift
+  const firstBaselineIfAbove = lastBaselineIfAbove - lineHeight * (lines.length - 1)
+  const firstBaselineIfBelow = gap + space.fontSize + 1
+  const firstBaseline = isAbove ? firstBaselineIfAbove : firstBaselineIfBelow
   return { lines, offset: { x: shiftX, y: firstBaseline } }
 }
 
@@ -93,7 +103,7 @@ function placeAtSide(props: StatusProps, radius: number, isAbove: boolean): Plac
 
   // To clear the edges, the text first moves outward, as far as the drawing's border allows.
   const halfWidth = space.sizeOf(lines).width / 2
-  const spaceToBorder = center.x - Math.abs(place.x - center.x) - halfWidth + 4
+  const spaceToBorder = center.x - Math.abs(place.x - center.x) - halfWidth + borderOverhang
   const outward = Math.min(radius, spaceToBorder)
 
   // Then it moves up or down, until the end that points into the ring is past every edge. `edgeHeight` returns how far
@@ -125,10 +135,11 @@ function edgesNearStatus({ record, scene, id, seating }: StatusProps, isAbove: b
 
   const { y } = seating.place(id)
   // The outlines appear only at the step's own moment. Using that moment keeps the text still during the animation.
-  return groupsOf({ record, scene, at: scene.at }).flatMap(({ members }, i) => {
+  const outlinedQuorums = groupsOf({ record, scene, at: scene.at })
+  return outlinedQuorums.flatMap(({ members }, quorumIndex) => {
     if (!members.includes(id)) return []
     return members
-      .map((other) => ({ to: seating.place(other), margin: marginOf(seating, i) }))
+      .map((other) => ({ to: seating.place(other), margin: marginOf(seating, quorumIndex) }))
       .filter(({ to }) => (isAbove ? to.y < y - levelTolerance : to.y > y + levelTolerance))
   })
 }

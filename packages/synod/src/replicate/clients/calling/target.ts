@@ -1,6 +1,7 @@
 import type { Link, LinkEnd } from './link.ts'
 
-// What a client's `Router` remembers about one member's address.
+// A client's `Router` dials the members' addresses, and chooses one connection (a `Link`) for its new calls. This is
+// what it remembers about each address between attempts.
 
 /** How long a member may stay silent at first. Each timeout doubles that, up to `silenceDoublingsMax` times. */
 const firstSilenceMs = 2000
@@ -38,6 +39,7 @@ export class Target {
     this.end = end
     this.endedAt = performance.now()
 
+    // A connection on which a call has succeeded shows that the address works, so the counts start over.
     if (link.hasServed) {
       this.attempts = 0
       this.timeouts = 0

@@ -2,21 +2,28 @@ import { chance, pick } from '../draws.ts'
 import type { Role } from '../strikes.ts'
 import type { Pattern } from './pattern.ts'
 
-// Patterns for strikes (scripted sequences of faults) in which old messages arrive after a restart or an election.
+// Random scripts of faults in which old messages arrive after a restart or an election. A script is a list of steps,
+// which name members by their roles: `leader`, `follower`, or `firstLeader` for the one that led at the beginning.
 //
-// The step `hold` delays the messages that are sent within `window` between a `group` and the other members, until a
-// `release` step. With `copies`, they also arrive on time. `firstLeader` is the member that led when the strike began,
-// and `follower` is one other voter.
+// A step first waits for the event `on`, if it has one, and then for `after` milliseconds. So
+// `{ on: 'started', of: 'follower', after: 5, ... }` acts 5 ms after the follower has started. Its fault lasts `for`
+// milliseconds, while the next step already begins.
 //
-// A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. With `of`, the event
-// counts only at that member. The step's fault lasts `for` milliseconds, while the next step already begins.
+// The step `hold` delays the messages that a `group` sends (`out`), receives (`in`) or both during the next `window`
+// milliseconds, until a `release` step. With `copies`, each message also arrives on time.
 //
-// The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
-// suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
+// The generator draws the details at random:
+//
+// - `time(min, max)` is between these multiples of `pace`, which is about one election timeout.
+// - `brief()` is a time that is too short for a timeout.
+// - `restart(role, downTime)` crashes a member or cuts its power.
+// - `election()` is a fault that usually causes an election.
+// - `requests(role)` is a short burst of client requests to a member.
 
 /** Messages from or to the leader arrive after it has restarted or been replaced. By then, it often leads again. */
 export const messagesFromThePast: Pattern = (generator) => {
   const { stream, pace } = generator
+  // `both` is listed twice to make it twice as likely.
   const direction = pick(stream, ['both', 'both', 'in', 'out'] as const)
   // The leader's messages are held for this long before it is interrupted.
   const window = generator.time(0.12, 0.3)
@@ -59,7 +66,7 @@ export const responsesAcrossRestarts: Pattern = (generator) => {
     // The second new process sends requests too.
     { after: uptime, ...generator.restart('follower', 1) },
     { on: 'started', of: 'follower', after: generator.time(0.1, 0.5), ...generator.requests('follower') },
-    // It receives no fresh responses for a while, and the held ones are released.
+    // It receives no fresh responses for a while, although its connections are not reset. The held ones are released.
     { type: 'partition', group: ['follower'], direction: 'in', resets: false, for: generator.time(0.3, 0.6) },
     { after: generator.time(0.05, 0.3), type: 'release' },
   ]
