@@ -26,6 +26,9 @@ export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
 
 function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
   const { kind, right, check, reportsRepair, servedBy, handler } = rpc
+  // `admit` passes a call to `handle` if the caller has the permission (`right`), and refuses it otherwise. It also
+  // needs to know whether the call is a read or a write (`kind`), whether the leader must confirm that authentication
+  // is off (`check`), and whether operators use the call to watch a repair (`reportsRepair`).
   const admission = { kind, right, check, reportsRepair }
   const handle = (call: Unary, message: Uint8Array): void => {
     try {
@@ -61,11 +64,9 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // The order matters here. The handler's constructor may start a linearizable read, and `catchUpIfRefused` may start
-    // a second one. Without a quorum, they fail in the same order:
-    //
-    // 1. The handler's read fails, and ends the stream.
-    // 2. The second read fails, and resumes the stream. Had it come first, it would have let the stream's requests in.
+    // This must come after the handler's constructor, because both may start a linearizable read, and without a quorum
+    // the reads fail in the order in which they began. The handler's failure ends the stream, and this one resumes it.
+    // In the opposite order, the stream would be resumed first, and its requests would get in.
     catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
@@ -84,6 +85,7 @@ function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, han
   const { right, checkedBy } = rpc
   return {
     message: (message) => {
+      // Some handlers check the permissions themselves, so that they can refuse one request and keep the stream open.
       const refused = checkedBy === 'route' ? etcd.access.checkRight(call, right) : undefined
       if (refused !== undefined) {
         refuse(call, refused)

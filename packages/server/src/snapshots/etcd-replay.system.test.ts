@@ -12,6 +12,10 @@ import { readWal } from './etcd-wal.ts'
 // `replay` applies the requests from etcd's write-ahead log (WAL), and returns how many writes succeeded. It throws if
 // only etcd could tell a request's outcome. `wholeWal` was recorded from etcd 3.7.5: after revision 12, it has a denied
 // put, and then adds the role "newcomer". `frameOf(text)` is the offset of the record with that text.
+// `etcdDirectory(database, wal)` writes an etcd data directory with these two files, and returns its path.
+//
+// A request in the WAL is a protobuf message, InternalRaftRequest. Some tests write one as bytes: the tag of the
+// request's type, the length of its body, and the body.
 
 // Values for the parameter `hasAlarm` of `replay`.
 const withAlarm = true
@@ -49,8 +53,7 @@ test('a transaction is replayed whatever its number of operations', () => {
 })
 
 test('a write is not replayed during an alarm', () => {
-  // A request in the WAL is a protobuf message. It has the tag of its type, the length of its body, and the body. These
-  // are a put of { key: "a" }, and an alarm request of { action: ACTIVATE, alarm: NOSPACE }.
+  // These are a put of { key: "a" }, and an alarm request of { action: ACTIVATE, alarm: NOSPACE }.
   const put = Uint8Array.of(0x22, 3, 0x0a, 1, 0x61)
   const raiseAlarm = Uint8Array.of(0x52, 4, 0x08, 1, 0x18, 1)
 

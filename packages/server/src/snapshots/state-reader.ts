@@ -16,7 +16,11 @@ export interface RevisionOptions {
   readonly markCompacted: boolean
 }
 
-/** The result of the first pass through the changes. */
+/**
+ * The result of the first pass through the changes. Two fields come from `Compaction`. `compacted` is the revision of
+ * the last compaction. `hasCompactedRevision` says that the file still has all changes of that very revision, including
+ * its deletions. Those are then imported too, so that a watch can start there.
+ */
 interface Revisions extends Compaction {
   /** The newest revision. */
   readonly revision: number
@@ -54,12 +58,16 @@ export class StateReader {
     const writer = new StateWriter(machine.install(), nativeChecksum, head)
     for (const [id, ttlSeconds] of leases) writer.lease(id, ttlSeconds)
 
+    // `fateByChange` numbers the changes from 1. `position` orders the changes within one revision.
     let changeNumber = 0
     for (const { kv, modRevision, position } of this.changes()) {
       changeNumber++
       const fate = fateByChange[changeNumber]
       if (fate === fates.obsolete) continue
-      writer.change({ ...kv, modRevision, lease: fate === fates.detached ? 0n : kv.lease }, position)
+
+      // A key is `detached` if its lease no longer exists. It is imported with the lease ID 0, which means none.
+      const lease = fate === fates.detached ? 0n : kv.lease
+      writer.change({ ...kv, modRevision, lease }, position)
     }
 
     writer.finish()
@@ -121,7 +129,7 @@ export class StateReader {
 
 /**
  * Reads from the bucket `meta` the revision of the last compaction, and whether the program that wrote the file is one
- * that keeps the deletions of that revision.
+ * that keeps the deletions of that revision. etcd and Synod each leave a row by which they are recognized as such.
  */
 function readCompaction(file: BboltFile): { readonly compacted: number; readonly keepsDeletions: boolean } {
   const compactionNames: readonly string[] = Object.values(compactionRows)

@@ -1,18 +1,26 @@
 import { expect, test } from 'vitest'
 import { Writer } from './codec.ts'
 
+/** Small, so that the longer texts make the buffer grow. */
+const initialCapacity = 16
+
+/** The bytes that were written so far. `control` is the writer's buffer. */
+function writtenBy(writer: Writer): Uint8Array {
+  return writer.control.subarray(0, writer.length)
+}
+
 test('text of any length is written as UTF-8, also if only its end is not ASCII', () => {
   // The writer has a fast path for ASCII, which changes its method above 64 characters.
   for (const length of [0, 63, 64, 65, 300])
     // No suffix, a character of two bytes, one of four, and a lone surrogate.
     for (const end of ['', 'é', '🙂', '\uD800']) {
       const text = 'a'.repeat(length) + end
-      const expected = new Writer(16)
+      const expected = new Writer(initialCapacity)
       expected.bytes(new TextEncoder().encode(text))
 
-      const out = new Writer(16)
+      const out = new Writer(initialCapacity)
       out.text(text)
 
-      expect(out.control.subarray(0, out.length)).toEqual(expected.control.subarray(0, expected.length))
+      expect(writtenBy(out)).toEqual(writtenBy(expected))
     }
 })

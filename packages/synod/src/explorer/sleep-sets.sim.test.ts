@@ -41,6 +41,8 @@ describe('sleep sets reach the same states, terminal states and findings with fe
   })
 
   test('nothing commutes if the last delivered message is part of the state', () => {
+    // A duplicating network records the last delivery in the state, so the order of deliveries always matters.
+    // `independence` says which events commute. Without it, a search skips no order.
     const space = new ActorSpace(pingPong({ maxCount: 1, network: 'duplicating', lossy: false }))
     expect(space.independence).toBe(undefined)
   })

@@ -63,9 +63,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly journal: Journal<Durable>
   readonly counters: MemberCounters
   readonly timers: Timers
-  /** @internal */
+  /** @internal Where the member is in its life cycle. The states are explained above `open`. */
   readonly state: MemberState
-  /** @internal */
+  /** @internal The engine, and the services that all parts share. Its `hooks` are callbacks into the host program. */
   readonly core: MemberCore<Context, Message, Durable>
 
   // The parts, in the order of their dependencies. Each registers its own timers.
@@ -74,7 +74,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   readonly proposals: Proposals<Context>
   /** Serves linearizable reads. */
   readonly reads: Reads<Context>
-  /** @internal */
+  /** @internal Tracks the problems of this member and its peers, such as a full or hanging disk. */
   readonly health: Health
   /** Moves leadership away from this member if another would serve better. */
   readonly leadership: Leadership
@@ -186,6 +186,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.startupSlices = new StartupSlices(ports.clock, core.timers)
   }
 
+  /** Creates the core, with the callbacks by which it reaches this member's parts. */
   private createCore(parts: MemberParts<Message, Durable, Context>): MemberCore<Context, Message, Durable> {
     return new MemberCore(parts, {
       append: (record) => this.disk.append(record),
@@ -194,6 +195,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
         if (this.state.runsEngine) this.core.hooks.decided?.(index, command)
       },
       mayPromote: (learner) => this.membership.promotion.allows(learner),
+      // Sequence numbers are handed out in blocks, called epochs. Each is recorded on disk, so that none is used twice.
       reserveEpoch: (epoch, done) => this.disk.reserveEpoch(epoch, done),
       afterEngineCall: () => this.afterEngineCall(),
       scheduleFlush: () => this.scheduleFlush(),
@@ -290,6 +292,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.replay.opened(this.status, this.applied)
 
     const writeFirstRecord = (): void => {
+      // Register the next step first. It runs once the record that `journal.begin` writes is synced.
       const recordCount = 1
       core.effects.onceSynced(recordCount, () => this.beginJoining(opened, done))
       journal.begin(epoch)
@@ -340,6 +343,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.hooks.opened?.()
     done(opened)
 
+    // `opened.peers` is what earlier runs have saved about the peers, including whether they have accepted this disk.
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) {
       this.join()
@@ -404,11 +408,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     }
 
     this.gracefulStop.wait(done)
-    // End the requests that cannot complete: membership changes that wait for other members' consent (only in a
-    // Byzantine cluster), all requests if the engine is not running, and changes that have not been sent yet.
+
+    // End the requests that cannot complete. In a Byzantine cluster, a membership change waits for the peers' consent.
     this.membership.consents?.stop()
+    // Without a running engine, no request can complete.
     if (!state.runsEngine) this.failRequests()
+    // This ends the membership changes that have not been sent yet.
     this.membership.changes.close()
+
     if (state.runsEngine) this.leadership.stop()
     this.afterEngineCall()
   }
@@ -678,6 +685,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     // of the tick.
     if (!state.runsEngine || applyTime.isRunning) return
 
+    // `effects` collects what the engine requests: `inbox` has its messages to itself, and `outputs` has its events,
+    // such as decisions.
     for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
       this.engine.receive(message, this.options.self)
     if (effects.outputs.length === 0) return

@@ -32,7 +32,10 @@ export class DevMembers {
     return this.members.length
   }
 
-  /** The members that should respond: all except one that has lost its disk and has exited. */
+  /**
+   * The members that should respond: all except one that is `gone` and has exited. A member is gone once it has
+   * reported that it is out of the cluster for good, for example because it has lost its disk.
+   */
   get active(): readonly DevMember[] {
     return this.members.filter(({ child }) => child.gone === undefined || child.running)
   }

@@ -9,6 +9,9 @@ const exemptBytesMax = 512 * 1024 * 1024
  * A compaction normally frees old revisions soon. But a reader, such as a backup, a snapshot or a long range, pins the
  * store's log of revisions, and they stay in memory until it has finished. Those revisions are exempt from the quota.
  * Otherwise one slow download would make all members reject writes.
+ *
+ * The store `isReclaiming` until it has freed all compacted revisions. Adding up their size takes time, so `measure`
+ * does it in steps, and the log keeps the total in `measuredObsoleteSize`.
  */
 export class QuotaUsage {
   private readonly member: LocalMember
@@ -34,7 +37,7 @@ export class QuotaUsage {
 
   /**
    * Does one step of measuring the compacted revisions, if a reader keeps them in memory. Returns true if steps remain.
-   * The caller should not free any revisions while steps remain.
+   * The caller should not free any revisions while steps remain, because that would change what is being measured.
    */
   measure(): boolean {
     const { log, compacted, isReclaiming } = this.member.store

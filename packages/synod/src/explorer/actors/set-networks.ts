@@ -3,14 +3,18 @@ import { widened } from '../symmetry.ts'
 import type { Envelopes, Layout, Network } from './network.ts'
 
 // The networks of the model checker that keep the messages in flight as a bit set. Each message with its sender and
-// recipient has an ID, called an _envelope_. The bit set is the end of a state, from `layout.bitsStart` on. It has 32
-// bits per _word_, so envelope n is in word `n >>> 5`, at position `n & 31`.
+// recipient has an ID, called an _envelope_.
+//
+// A state of the simulated system is an array of integers, which the methods here change in place. The bit set is the
+// end of that array, from `layout.bitsStart` on. It has 32 bits per _word_, so envelope n is in word `n >>> 5`, at
+// position `n & 31`.
 
 /**
  * A network that merges identical messages. Envelope n is in flight if bit n of the state's bit set is 1. Storing each
  * set once and referring to it by an ID would save nothing, because nearly every state has a set of its own.
  */
 export class SetNetwork implements Network {
+  /** No message waits behind another, so they can be delivered in any order. */
   readonly hasQueues: boolean = false
   protected readonly layout: Layout
   protected readonly envelopes: Envelopes
@@ -37,6 +41,7 @@ export class SetNetwork implements Network {
     return count
   }
 
+  /** Puts an envelope in flight. Returns `state`, or a longer copy if the envelope's bit is beyond its end. */
   put(state: Int32Array, envelope: number): Int32Array {
     const word = this.layout.bitsStart + (envelope >>> 5)
     const wide = word < state.length ? state : widened(state, word + 1)
@@ -57,8 +62,10 @@ export class SetNetwork implements Network {
     state[word] = (state[word] ?? 0) & ~(1 << (envelope & 31))
   }
 
+  /** Loses all messages between two nodes. `pair` is the index of that combination of sender and recipient. */
   losePair(state: Int32Array, pair: number): void {
     const start = this.layout.bitsStart
+    // A bit set of all the pair's envelopes.
     const pairMask = this.envelopes.between(pair)
     const words = Math.min(pairMask.length, state.length - start)
     for (let word = 0; word < words; word++) state[start + word] = (state[start + word] ?? 0) & ~(pairMask[word] ?? 0)
@@ -70,8 +77,8 @@ export class SetNetwork implements Network {
 }
 
 /**
- * A network that may deliver each message any number of times, so a delivery leaves the message in flight. Its one slot
- * holds the last delivered envelope, so that a delivery still shows in the state.
+ * A network that may deliver each message any number of times, so a delivery leaves the message in flight. To make a
+ * delivery show in the state nevertheless, the integer at `layout.firstSlot` holds the last delivered envelope.
  */
 export class DuplicatingNetwork extends SetNetwork {
   override deliver(state: Int32Array, envelope: number): void {
@@ -81,8 +88,9 @@ export class DuplicatingNetwork extends SetNetwork {
 }
 
 /**
- * A network that counts identical messages. If a message is in flight k times, the bits of the first k IDs in its chain
- * are set: that of the original, and those of k - 1 copies.
+ * A network that counts identical messages. One bit cannot count, so each further instance of a message gets an ID of
+ * its own, called a _copy_. The original and its copies form a _chain_, such as 3, 8, 12. If that message is in flight
+ * twice, the bits 3 and 8 are set. Sending it again sets bit 12, and delivering it instead clears bit 8.
  */
 export class MultisetNetwork extends SetNetwork {
   override listDeliverable(state: Int32Array, list: number[]): number {
@@ -106,6 +114,7 @@ export class MultisetNetwork extends SetNetwork {
   override lose(state: Int32Array, envelope: number): void {
     let last = envelope
     let next = envelope
+    // `findCopy` returns -1 at the end of the chain.
     while (next >= 0 && this.has(state, next)) {
       last = next
       next = this.envelopes.findCopy(next)

@@ -26,7 +26,17 @@ import type { Model } from '../model.ts'
 //   state so far. A _token_ stands for a result that it could have returned, such as the read's 0 and 1 above.
 // - An _unknown call_ will never get a response. Once it has taken effect, it is listed in `placedUnknown`.
 //
-// Configurations refer to the model's states and results by IDs, which `InternedModel` assigns.
+// Calls that touch at one instant count as concurrent, unless they are from the same client. If a client's call A
+// responds at the instant at which it invokes B, then A is B's _predecessor_, and B is A's _successor_. B is _ready_ to
+// be placed only once A has taken effect.
+//
+// One configuration _subsumes_ another if it explains every future that the other explains. An `Antichain` is a set of
+// configurations that drops the subsumed ones.
+//
+// The _model_ specifies the system, such as the register above. Configurations refer to its states and results by IDs,
+// which `InternedModel` assigns. If a model can compute a call's only possible result, the token is that result's ID.
+// Otherwise it is the ID of the state before the call, against which `model.fits` checks the response later. In a
+// nondeterministic model, a call can lead to several states, so a placed call also remembers its `stateAfter`.
 
 /** At most this many states and results are stored for each configuration that the limit allows. */
 const valuesPerConfiguration = 16
@@ -92,8 +102,7 @@ export class JustInTime<Operation, Result> {
       const cleared = configuration.idle.map((idle) => (idle === entry ? { id, tokens: [] } : idle))
       found.add({ ...configuration, idle: cleared })
       for (const token of entry.tokens) {
-        // `stateAfter` matters only for a nondeterministic model, whose token is the state before the call. An idle
-        // call changes nothing, so that is also the state after it.
+        // An idle call changes nothing. So if the model needs a `stateAfter`, it is the state before: the token.
         const placed = withPlaced(configuration, { id, token, stateAfter: this.model.stateToRemember(token) })
         found.add(this.recordIdleResults(placed, open))
       }
@@ -218,6 +227,7 @@ export class JustInTime<Operation, Result> {
     // Identical unknown calls are interchangeable, so it is enough to try them in the order of their IDs.
     if (isUnknown && hasUnplacedEarlierTwin(call, configuration, open)) return []
 
+    // The call has not responded, so it may have any result.
     const possible = this.model.statesAfter(configuration.state, call, anyResult)
     const states = possible.filter((state) => hasSuccessor || state !== configuration.state)
     if (isUnknown) {

@@ -4,7 +4,12 @@ const bits: readonly Bit[] = [0, 1]
 
 /**
  * The thresholds of Ben-Or's randomized consensus, for the simulator's checks. They are written as the paper's
- * inequalities, so that they share no code with the protocol. There are n nodes, of which f may be faulty:
+ * inequalities, so that they share no code with the protocol.
+ *
+ * A round consists of _exchanges_, in each of which every node votes for 0, 1 or '?' (neither). They are the `report`,
+ * the `proposal` and, in one variant, the `confirmation`. A node that can then adopt no bit tosses a coin.
+ *
+ * There are n nodes, of which f may be faulty:
  *
  * | Votes needed                | Crash faults    | Byzantine faults      |
  * | --------------------------- | --------------- | --------------------- |
@@ -26,6 +31,7 @@ export class PaperRules {
     this.n = n
     this.options = options
     this.liarsMax = faults === 'crash' ? 0 : f
+    // A `common` coin shows all nodes the same result. Only such a coin can have the option of a third exchange.
     this.lastExchange = coin.type === 'common' && coin.confirmed ? 'confirmation' : 'proposal'
   }
 

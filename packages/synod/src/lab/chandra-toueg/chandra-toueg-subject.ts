@@ -65,8 +65,8 @@ export interface ChandraTouegSettings {
 }
 
 /**
- * Returns a function that creates a node's detector. That function gets `place`, which returns the part of the node's
- * state that is reserved for detectors. `output` is for the detector that the node consults, and `inner` for a second
+ * Returns a function that creates a node's detector. A detector keeps its data in the node's state, which
+ * `detectorStates()` returns. `output` is the data of the detector that the node consults, and `inner` that of a second
  * one on which the first is built.
  */
 function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker {
@@ -75,13 +75,14 @@ function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker 
   const gossip = { gossipMin: heartbeatInterval.intervalMin, gossipMax: heartbeatInterval.intervalMax }
 
   if (detector === 'heartbeat')
-    return (env, nodes, place) => new HeartbeatDetector(env, nodes, timing, () => place().output as HeartbeatState)
+    return (env, nodes, detectorStates) =>
+      new HeartbeatDetector(env, nodes, timing, () => detectorStates().output as HeartbeatState)
 
   // With a ring detector, a crashed node is suspected only by its nearest predecessor on a ring. Gossip then spreads
   // that suspicion to all nodes.
-  return (env, nodes, place) => {
-    const ring = new RingDetector(env, nodes, timing, () => place().inner as RingState)
-    return new GossipDetector(env, nodes, ring, gossip, () => place().output)
+  return (env, nodes, detectorStates) => {
+    const ring = new RingDetector(env, nodes, timing, () => detectorStates().inner as RingState)
+    return new GossipDetector(env, nodes, ring, gossip, () => detectorStates().output)
   }
 }
 
@@ -104,9 +105,11 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
   name: 'chandra-toueg',
   make: makeNode,
   codec: chandraTouegCodec,
+  // Each run draws its number of nodes from this list, so a repeated entry is more likely.
   sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 7],
   pace,
   decidesOnce: true,
+  // Simulated clients call the node's method `ask`, with a random color.
   inputs: { ask: drawColor },
   settings: (stream: RandomState): Json => ({
     detector: pick(stream, ['heartbeat', 'gossip']),
@@ -139,6 +142,7 @@ export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message
 function makeNode(env: ChandraTouegEnvironment, nodes: readonly NodeId[], json: Json): AskedChandraToueg {
   const settings = json as AsJson<ChandraTouegSettings>
   const { lossyRounds = 0 } = settings
+  // An environment that drops most of the messages that match this condition.
   const lossy = mostlyLosing(env, (message: Message) => spreadsValue(message) && message.round <= lossyRounds)
   return new AskedChandraToueg(lossy, nodes, { ...resendDelay, detector: detectorOf(settings) })
 }

@@ -59,6 +59,7 @@ class Steps {
   private readonly groups: readonly (readonly NodeId[])[]
 
   constructor(bounds: ForkBounds) {
+    // `bounds.replaced` is the number of producers that the election replaces. With 0, there is no election.
     const { producers, earlierRules } = bounds
     const replaced = Math.min(bounds.replaced, producers)
 
@@ -70,7 +71,8 @@ class Steps {
     this.groups = [names.slice(0, replaced), names.slice(replaced, producers), names.slice(producers)]
 
     const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { holder: 1 }, schedule }
-    // The current election rules apply from this time slot on, so Infinity turns them off.
+    // Releases before 0.2.0 had unsafe election rules, which `earlierRules` selects. The safe ones apply from this time
+    // slot on, so Infinity turns them off.
     const safeElectionsFrom = earlierRules ? Infinity : 0
     this.options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers, safeElectionsFrom }
     this.genesis = genesisOf(this.options)
@@ -83,8 +85,10 @@ class Steps {
     const first = present(processes[0] ?? undefined, 'the first branch exists')
     const second = processes[1] ?? null
 
-    const blockCount = first.height + (second === null ? 0 : second.height - (shared.fork ?? 0))
-    if (blockCount === this.bounds.turns) return
+    // The search is limited to this many blocks on both branches together, and to this many before the fork.
+    const { turns: blocksMax, common: commonBlocksMax } = this.bounds
+    const blocksOnlyInSecond = second === null ? 0 : second.height - (shared.fork ?? 0)
+    if (first.height + blocksOnlyInSecond === blocksMax) return
 
     if (second === null) {
       // The chain may fork here: the second branch starts as a copy of the first. A run without a fork needs no case of
@@ -93,7 +97,7 @@ class Steps {
       take(`the chain forks after block ${first.height}`, { process: [1, first], shared: forked })
 
       // Once the common part has its greatest length, forking is the only step.
-      if (first.height === this.bounds.common) return
+      if (first.height === commonBlocksMax) return
     }
 
     for (const [branchIndex, tip] of processes.entries()) {
@@ -108,7 +112,7 @@ class Steps {
   }
 
   private mayBuild(producer: NodeId, tip: Branch, { promised: commitments }: Shared): boolean {
-    // A producer that has made a block must keep to its lock.
+    // A producer that has made a block must keep to its lock: the branch must rank at least as high as that lock.
     const commitment = commitments[producer]
     if (commitment !== undefined) return compareLocks(tip, commitment) >= 0
 
@@ -163,6 +167,8 @@ class Steps {
     const slot = tip.schedule.length + tip.schedule.indexOf(producer)
     const vote = { holder: 'holder', producers: this.elected, sequence: 1, signature: new Uint8Array() }
 
+    // A block's `choices` are the stakeholders' votes in it. `arrival` is the order in which a node has received a
+    // block, which the model does not track.
     const block = { ...genesis, producer, slot, confirmsFrom, choices: elects ? [vote] : [] }
     const after = branchAfter({ ...tip, block: genesis, arrival: 0 }, block, options)
     return present(after, 'an honest producer makes valid blocks')

@@ -18,16 +18,19 @@ export const headIsTheBest: Invariant<Node> = {
       // A node that has just restarted has not applied its chain yet.
       if (state.applied.length === 0) return undefined
 
-      // Skip the check if the node has the same head, blocks and decisions as at the last one.
+      // Skip the check if the node has the same head, blocks and decisions as at the last one. `arrivals` counts the
+      // blocks that it has ever added.
       const head = headOf(state)
       const summary = `${head.block.id} ${state.tree.arrivals} ${state.decided.length}`
       if (lastSeen.get(id) === summary) return undefined
       lastSeen.set(id, summary)
 
+      // No block that the node could have chosen may rank above its head.
       const better = descendantsOfIrreversible(state).find((entry) => compareLexically(rankOf(entry), rankOf(head)) > 0)
       if (better !== undefined) return `${id} prefers [${rankOf(head).join()}] to [${rankOf(better).join()}]`
 
       // The node must decide (report as final) all that its head shows to be irreversible, and nothing without proof.
+      // An entry's `irreversible` is a height. A node's `state.irreversible`, used below, is a block's ID.
       const decided = state.decided.length
       if (decided < head.irreversible) return `${id} has not decided irreversible block ${head.irreversible}`
       return decided > provenIrreversible(state) ? `${id} has decided block ${decided} without proof` : undefined

@@ -15,6 +15,7 @@ import { removedStopped } from './membership-situations.ts'
 
 describe('admin operations', () => {
   test('can move a cluster to new nodes, which must then make progress', () => {
+    // `movingCluster` starts with a, b and c, and has three operations: add d, add e, and replace a and b by f.
     const { violation, errands, progress, reached } = simulate(raftSubject, movingCluster)
 
     expect(violation).toBeUndefined()
@@ -48,11 +49,13 @@ describe('admin operations', () => {
     for (const node of nodes) {
       const links = nodes.flatMap((other) => (other === node ? [] : [`${node}>${other}`, `${other}>${node}`]))
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const
+      // The operation is sent to the isolated node alone, 10 ms after the partition begins.
       const errands = [{ ...errandAt(4000, { type: 'addVoter', id: 'd' }, ['d']), nodes: [node] }]
       const plan = { ...withoutFaults, faults: [partition], errands, duration: 12_000 }
       for (const name of simulate(raftSubject, plan).reached) reached.add(name)
     }
 
+    // `rareMembershipGoals` has the names of the two goals in this test's title.
     expect([...rareMembershipGoals].filter((name) => !reached.has(name))).toEqual([])
   })
 })

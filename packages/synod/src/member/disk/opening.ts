@@ -44,7 +44,9 @@ interface StartupParts {
 
 /** The result of a successful startup. */
 export interface Opened {
+  /** The file `identity`, which names the directory's cluster, member and engine, and has a random ID for the disk. */
   readonly identity: Identity
+  /** The file `peers`, if there is one. It has the peers' disk IDs, and says whether they have accepted this disk. */
   readonly peers: Peers | undefined
   /** The snapshot that was loaded into the state machine. */
   readonly snapshot: SnapshotId | undefined
@@ -68,14 +70,15 @@ export function openMember(parts: StartupParts, done: (outcome: OpenedWithHistor
     return
   }
 
-  // The host program gets to look at the directory first.
+  // The host, which is the program that runs this member, gets to look at the directory first. It may move the saved
+  // state away on purpose ("set it aside"), so that the member gets a new copy from its peers.
   hooks.prepare((outcome) => {
     if ('code' in outcome) done(outcome)
     else start(outcome.isSetAside)
   })
 }
 
-/** `isSetAside` says that the host has moved the saved state away on purpose, to get a new copy from the peers. */
+/** The steps of a startup, in order. `isSetAside` says that the host has moved the saved state away. */
 function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory | Halt> {
   const { core, directory, snapshots } = parts
 
@@ -86,6 +89,7 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory
   snapshots.files.add(names)
 
   const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
+  // The watermarks record how far the journal had been written. The scan has the records that it holds now.
   const watermarks = yield* readWatermarks(parts, identity)
   const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
@@ -414,6 +418,7 @@ function whyUnrepairable(
  */
 function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undefined): boolean {
   const members = membersOf(engine.status.membership)
+  // The introducers are the peers through which this member has joined, if it was added to a running cluster.
   const knownPeers = Object.keys({ ...peers?.disks, ...peers?.introducers })
   return members.length > 0 && [...members, ...knownPeers].every((id) => id === options.self)
 }

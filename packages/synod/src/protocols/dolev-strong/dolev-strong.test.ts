@@ -43,6 +43,7 @@ test.each(sizes)(
   'n = %i: a sender that signs a different value for each node causes fewer than 2n(n − 1) messages',
   (n) => {
     const nodes = Array.from({ length: n }, (_, i) => `n${i}`)
+    // The scope is signed together with each value, so it must match the options of the honest nodes below.
     const scope = { protocol: 'dolev-strong', instance: 'counted', sender: 'n0' }
     // The sender is a traitor, which the test plays itself. So the value that an honest sender would have is empty.
     const traitors = ['n0']
@@ -53,10 +54,10 @@ test.each(sizes)(
       traitors,
     )
 
-    const port = { self: 'n0', ...run.signatures.port('n0') }
-    // The sender signs each receiver's own name as the value, so all values differ.
+    const senderSigning = { self: 'n0', ...run.signatures.port('n0') }
+    // The sender signs each receiver's own name as the value, so all values differ. `countersigned` adds its signature.
     const conflicting = nodes.slice(1).map((to): Envelope<Message> => {
-      return { from: 'n0', to, message: countersigned(port, scope, { value: to, signatures: [] }) }
+      return { from: 'n0', to, message: countersigned(senderSigning, scope, { value: to, signatures: [] }) }
     })
 
     // In the first round, only the sender has anything to send.

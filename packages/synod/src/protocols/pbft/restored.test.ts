@@ -6,11 +6,16 @@ import { restoredHead } from './restored.ts'
 import { decidedOf, initialState } from './state.ts'
 
 // Goal: a cluster that starts from restored state orders requests, changes views and agrees on checkpoints as usual.
-// Method: four replicas whose first record comes from a restore.
+// Method: four replicas whose first journal record comes from a restore. `restoredHead` builds that record, which looks
+// as if the replicas had agreed on the snapshot.
+//
+// a is the first primary. Messages stay in flight until `deliverAll` delivers those that match its filter. A checkpoint
+// is due at every second sequence number, and is "stable" once a quorum has voted for it.
 
 test('restored replicas agree on later requests, even with a view change before the first checkpoint', () => {
   const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8 })
   const snapshot = { index: 1, term: 0, membership: simpleMembership(world.ids), digest: 'f'.repeat(64) }
+  // Start each replica afresh, with only that record.
   for (const id of world.ids)
     world.ask(id, (pbft) => {
       pbft.state = initialState([])

@@ -17,6 +17,8 @@ import { snapshotStatement, type Verifying } from './statements.ts'
 // 1. `state.taking` lists those that are still being written.
 // 2. `state.taken` lists those that are written, and are collecting vouchers.
 // 3. `state.snapshot` is the newest one that has enough vouchers.
+//
+// In the first two places, a snapshot is an `OwnSnapshot`: its description, and the vouchers so far, by signer.
 
 /** The digest that a voucher signs. It covers the snapshot's description, without the vouchers themselves. */
 export function digestOfSnapshot({ env }: Verifying, snapshot: Snapshot): Digest {
@@ -77,6 +79,7 @@ function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSna
     vouchers: signed,
     asks: true,
   }
+  // The followers include learners. `sendAhead` sends at once, without waiting for the journal's sync.
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
 }
 

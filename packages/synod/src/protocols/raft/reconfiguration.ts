@@ -78,9 +78,11 @@ function nextMembership(
   membership: Membership,
   changes: readonly MembershipChange[],
 ): Membership | ChangeRefused {
+  // The plan has one step for each change, which says what its member becomes. Only a refusal has a `code`.
   const plan = planChanges(membership, changes, (id) => describeLag(raft, id))
   if ('code' in plan) return plan
 
+  // Try without a joint phase first. `simpleChange` reports that as impossible if several voters would change.
   const next = simpleChange(membership, plan.steps)
   const needsJointPhase = isImpossible(next) && next.impossible === 'several-voters'
   const autoLeave = true
@@ -94,6 +96,8 @@ function nextMembership(
 function isCaughtUp(raft: RaftContext, id: NodeId): boolean {
   const { state } = raft
   const progress = state.progress[id]
+  // In any other mode, the leader is still probing for where the learner's log matches, or is offering it a snapshot.
+  // `isActive` means that the learner has responded within the last one or two election timeouts.
   if (progress === undefined || progress.mode !== 'replicate' || !isActive(progress)) return false
 
   // A distant learner needs several heartbeats to respond, so it is compared with the commit index of one round trip

@@ -37,6 +37,7 @@ describe('a member with a hole in the middle of its log', () => {
 
   test('grants no vote or pre-vote, does not campaign even when told to, and serves nothing', () => {
     const world = withHoleAtEntry3()
+    // `happenings` records all events of the simulated cluster.
     const before = world.happenings.length
 
     world.raft('b').receive({ ...voteRequest, preVote: true }, 'c')
@@ -104,6 +105,8 @@ describe('a member with a hole in the middle of its log', () => {
   })
 })
 
+// A member cannot see what an unreadable record held. But a later record may prove that no entry is missing. The
+// unreadable record in these tests is a `hardState`, which has only the term and the vote.
 describe('a member whose hole held no entries', () => {
   test('needs no repair if a later record continues its log', () => {
     const world = withCrashedB()
@@ -119,6 +122,8 @@ describe('a member whose hole held no entries', () => {
     const world = withCrashedB()
     writeToDisk(world, 'b', { type: 'hardState', currentTerm: 1, votedFor: 'a' })
     makeLastRecordUnreadable(world, 'b')
+    // Each file (segment) of the journal begins with a checkpoint. This one says that the log ended at entry 6, which b
+    // still has.
     writeToDisk(world, 'b', {
       type: 'checkpoint',
       currentTerm: 1,

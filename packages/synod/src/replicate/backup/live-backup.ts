@@ -1,5 +1,10 @@
 /**
- * Implements `Replicated.backup`, which backs up a running member while commands continue.
+ * Implements `Replicated.backup`, which backs up a running member while commands continue. There are three steps:
+ *
+ * 1. `open` begins a snapshot that has every command that was committed before the call.
+ * 2. The caller's `WriteBackup` function writes that snapshot.
+ * 3. `approve` waits until the members have compared their states, which would reveal a wrong one. Only then does the
+ *    new backup replace the file.
  *
  * @module
  */
@@ -31,7 +36,7 @@ export async function backUpReplica(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { machine, reads } = replica
-  // `open` sets this, and `approve` reads it.
+  // How many commands the state had applied when the snapshot began. `open` sets this, and `approve` reads it.
   let commandsInBackup = 0
 
   const open = async (scratch: string): Promise<SnapshotSource> => {
@@ -40,11 +45,11 @@ export async function backUpReplica(
 
     // Begin the snapshot within a linearizable read. If the read succeeds, `taken` is the callback's result.
     const read = await abortable(reads.linearizable(beginUnlessAborted), signal)
-    const snapshot = isError(read) ? undefined : read.taken
-    if (snapshot === undefined) {
-      // Either the backup was aborted, or `read` is a failure.
-      throw signal?.aborted === true ? signal.reason : read
-    }
+    if (isError(read)) throw signal?.aborted === true ? signal.reason : read
+
+    const snapshot = read.taken
+    // The callback begins no snapshot if the backup was aborted.
+    if (snapshot === undefined) throw signal?.reason
     if (isError(snapshot)) throw snapshot
 
     commandsInBackup = machine.state.commands
@@ -74,10 +79,11 @@ async function awaitComparison(replica: Replica, commands: number, signal: Abort
   await abortable(local.waitFor(isCompared, local.now() + comparisonWaitMs), signal)
   if (isCompared()) return
 
-  // The wait has ended without a comparison. That is acceptable only if it has merely timed out: the call is not
-  // aborted, the member still runs, and nothing suggests that its state is wrong.
+  // The wait has ended without a comparison. That is acceptable only if it has merely timed out.
   signal?.throwIfAborted()
+  // `refusal` is the error of a member that has stopped.
   if (local.refusal !== undefined) throw local.refusal
+  // The state is doubted while it is disputed or under repair. `obstacle` explains that to the caller.
   if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })
   parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
 }

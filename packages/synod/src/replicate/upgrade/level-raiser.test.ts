@@ -24,6 +24,7 @@ const upgraded = contactWith(
 )
 // The metadata of two earlier releases. The first supports only level 0. The second supports up to level 1, which it
 // shows by listing `reservedVersion`, a version that no machine has.
+// `versionsFeature` lists a member's versions, and `kindFeature` says which kind of state some of them have.
 const atLevel0 = contactWith([versionsFeature([0])])
 const atLevel1 = contactWith([
   versionsFeature([0, reservedVersion]),
@@ -90,10 +91,12 @@ class ScriptedMember extends ManualTime {
 /** Returns a running member, with these fields replaced. */
 function started(script: Partial<ScriptedMember>): ScriptedMember {
   const member = Object.assign(new ScriptedMember(), script)
+  // This signal makes the raiser look at the membership.
   member.signals.statusChanged.emit()
   return member
 }
 
+// c has gone back to a release that supports only level 0. In the last row, a learns that only when it catches up.
 test.each<[string, Partial<ScriptedMember>]>([
   ['its metadata', { status: statusWith(atLevel0) }],
   ['its handshake', { handshakeShowsLevel0: true }],

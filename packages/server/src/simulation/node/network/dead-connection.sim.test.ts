@@ -3,6 +3,9 @@ import { connect, outcomeOf } from '../../../../test/fixtures/simulation/broken-
 
 // As on Linux, a socket learns that its connection is dead only if it sends something. `outcomeOf` breaks a connection
 // with a fault at the server, and returns the first error that a socket reports in the next hour, and when it came.
+//
+// The fault `half-open` silently cuts the existing connections for good. With `power-failure`, the server's machine
+// reboots, and has then forgotten its connections.
 
 /** Linux retransmits data for 15 minutes before it gives up. */
 const retransmissionSeconds = 900

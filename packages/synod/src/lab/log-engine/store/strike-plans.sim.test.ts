@@ -7,11 +7,15 @@ import { pbftSubject } from '../../pbft/index.ts'
 
 // A strike is a script of faults, whose steps run in order. These tests cover strikes as a part of a simulation's plan:
 // how they are drawn at random, shrunk, and saved in a replay file.
+//
+// A `Subject` is a system under test, such as `raft`, and its `play` begins a run. `planWithStrike` returns a plan
+// whose only event is one strike, at 2,000 ms. A `patience` of 0 skips the liveness check at the end of a run.
 
 const pbft = pbftSubject as unknown as Subject
 
 test('shrinking removes the steps that a failure does not need, and the replay file repeats the rest', () => {
-  // A planted invariant that any restart violates. Of the three steps below, only the crash causes one.
+  // A planted invariant that any restart violates: `incarnation` counts a node's starts. Of the three steps below, only
+  // the crash causes a restart.
   const reportRestart = (node: unknown): string | undefined => {
     const { incarnation } = node as { incarnation: number }
     return incarnation > 1 ? 'restarted' : undefined
@@ -30,6 +34,7 @@ test('shrinking removes the steps that a failure does not need, and the replay f
 
   expect(replayed.strikes?.map(({ steps }) => steps)).toEqual([[crash]])
   expect(simulate(subject, replayed).trace.hash).toBe(shrunk.outcome.trace.hash)
+  // The story describes the run in words, one line for each event.
   expect(storyOf(subject, replayed)).toContainEqual(expect.stringMatching(/ strike: crash of the leader, for 10 ms$/))
 })
 
