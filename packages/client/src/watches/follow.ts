@@ -84,9 +84,10 @@ async function* changesOf(
     if (!isStopped()) throw error
   }
 
+  // A stream is the connection to one member on which watches run. It is undefined after an abort.
   let stream = await firstStream(cluster, failoverTimeout, signal).catch(ignoreIfStopped)
 
-  // Each iteration uses one member. There is no stream after an abort.
+  // Each iteration uses one member.
   for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
@@ -96,12 +97,15 @@ async function* changesOf(
     try {
       // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
       const header = await watch.created()
-      const isUsable =
-        header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped))
-      if (isUsable === true) {
+      const isAccepted = header !== undefined
+      let hasHistory: boolean | undefined
+      if (isAccepted) hasHistory = await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped)
+
+      if (hasHistory === true) {
         // The cluster is available. After an outage, `followRead` ends here, so that its caller reads the keys again.
         if (hadOutage && endsAfterOutage) return
 
+        // From now on, this member's watch stops if the timeline ends.
         watch.joinTimeline(position.timeline)
         for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {
           position.remember(changes.events)

@@ -55,7 +55,7 @@ function isBinary(bytes: Uint8Array): boolean {
   return bytes.some((byte) => byte < 0x20 && (byte < 0x07 || byte > 0x0d) && byte !== 0x1b)
 }
 
-/** Where the first invalid character begins; offsets count from 0, lines from 1. */
+/** Finds where the first character that is not valid UTF-8 begins. Offsets count from 0, and lines from 1. */
 function firstInvalid(bytes: Uint8Array): { readonly line: number; readonly offset: number } {
   let line = 1
   let offset = 0
@@ -69,7 +69,10 @@ function firstInvalid(bytes: Uint8Array): { readonly line: number; readonly offs
   return { line, offset: bytes.length }
 }
 
-/** The length of the UTF-8 character that begins with this byte. */
+/**
+ * The length of the UTF-8 character that begins with this byte. A byte that can begin no character also gets a length
+ * above 1, so that the caller checks it and finds it invalid.
+ */
 function utf8Length(lead: number): number {
   if (lead < 0x80) return 1
   if (lead < 0xe0) return 2

@@ -85,8 +85,11 @@ export async function startServer(
   const etcd = createEtcdParts(opened, config, defaultLeaseClock, observe)
   const grpcServers: GrpcServer[] = []
 
-  // The background tasks, which start once the member listens. `records` keeps the logs and backups for the operator.
-  // `levelRaiser` enables new features in the cluster when all members support them.
+  // The background tasks, which start once the member listens:
+  // - `records` keeps the logs and backups for the operator.
+  // - `levelRaiser` enables new features in the cluster when all members support them.
+  // - `lessor` expires leases, and `leader` tracks whether there is a leader.
+  // - `space` enforces the storage quota and the memory limit, and `compactor` discards old revisions.
   const records = new RecordKeeping(etcd, opened.traffic, log)
   const readiness = new Readiness(etcd)
   const levelRaiser = new AutomaticRaise(etcd.member)
@@ -112,6 +115,7 @@ export async function startServer(
     // Then let the clients' requests finish while the member hands over leadership, and close the files.
     const drained = Promise.all([web, ...grpcServers].map(async (server) => server.drain(graceMs)))
     await opened.close(graceMs, drained)
+    // `leaderLoss` ends calls that wait without a leader. It has kept running while the requests finished.
     etcd.leaderLoss.stop()
     await records.close()
   }
@@ -125,7 +129,8 @@ export async function startServer(
   try {
     // A member that has failed its last corruption check waits here until it passes one. It may halt instead, for that
     // or any other reason, and must not listen for clients then.
-    const halt = await Promise.race([etcd.corruption.start(log, opened.halt), halted.promise])
+    const checkPassed = etcd.corruption.start(log, opened.halt)
+    const halt = await Promise.race([checkPassed, halted.promise])
     if (halt !== undefined) throw new MemberHalted(`${config.directory}: ${halt.message}`, halt)
 
     // Besides gRPC, a client port serves HTTP/1.1 (`other`) and plain HTTP/2 requests (`pages`).

@@ -40,7 +40,7 @@ const anyKeyValue: fc.Arbitrary<KeyValue> = fc.record({
 
 const runs = { numRuns: 150 }
 
-describe('responses match the reference in both directions', () => {
+describe('responses match the reference, and are read back unchanged', () => {
   const anyKeyValues = fc.array(anyKeyValue, { maxLength: 4 })
 
   test('RangeResponse', () => {
@@ -66,7 +66,9 @@ describe('responses match the reference in both directions', () => {
           writePutResult(out, prevKv)
           writeHeader(out, header)
         })
+        const theirs = encode('PutResponse', { header: toReference(header), prevKv: prevKv && toReference(prevKv) })
 
+        expect(decode('PutResponse', ours)).toEqual(decode('PutResponse', theirs))
         expect(readPutResponse(new ProtoReader(ours))).toEqual({ type: 'put', header, prevKv })
       }),
       runs,

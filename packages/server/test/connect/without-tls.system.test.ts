@@ -20,7 +20,8 @@ test('a member without TLS serves clients only on a free loopback address', asyn
   )
   await expect(replicate({ ...options, clients: { listen: addressInUse } })).rejects.toMatchObject({ code: 'address' })
 
-  // These two failures have not left the data directory locked.
+  // These two failures have not left the data directory locked. `despiteSpawns` retries only if the port is in use,
+  // which another test's child process can cause for a moment.
   const withoutClients = await despiteSpawns(async () => replicate(options))
   await withoutClients.close()
 })

@@ -8,7 +8,8 @@ import { methods } from '../fixtures/reference.ts'
 
 // Goal: no request crashes a server, or reaches the log unless every member can apply it. Method: every field of every
 // request at its extremes, random bytes, and deep nesting. After each, the server must still respond and have logged
-// nothing unexpected.
+// nothing unexpected. `OneNode` serves etcd's API on a real port without a cluster, and `methods` lists all of that
+// API's methods.
 
 let node: OneNode
 let client: EtcdClient
@@ -74,6 +75,8 @@ test('random bytes in place of each request', async () => {
 })
 
 describe('nested transactions', () => {
+  // `nested(levels)` is a transaction that contains a transaction, and so on. The deepest ones would overflow the stack
+  // of a recursive decoder that had no limit.
   const levelsMax = 128
   const tooMany = { code: grpcCodes.invalidArgument, message: 'etcdserver: too many operations in txn request' }
 

@@ -11,7 +11,9 @@ import { until } from '../fixtures/until.ts'
 
 // Goal: a member verifies the certificate of the peer that it dials. Method: transports over real sockets.
 // `startPeer(id, tls, contacts)` starts one that dials the members in `contacts`, which has their names and addresses.
-// `authority.peer(names)` gives TLS settings with a certificate for these member names.
+// `authority.peer(names)` gives TLS settings with a certificate for these member names. `unreachableContact` is for a
+// member that only has to be known: nothing listens at its address. `expectRefusal` checks that b's handshake never
+// reaches a, and that one of them logs the reason.
 
 describe('the side that dials', () => {
   test('verifies the host', async () => {
@@ -29,6 +31,7 @@ describe('the side that dials', () => {
   })
 
   test('verifies the member’s name', async () => {
+    // a presents a certificate that was issued to member c.
     const a = await startPeer('a', authority.peer(['c']), { b: unreachableContact('b') })
     const b = await startPeer('b', authority.peer(['b']), { a: contact('a', a.port) })
     await expectRefusal({ a, b }, /a different member is at this address: its certificate was issued to member c/)

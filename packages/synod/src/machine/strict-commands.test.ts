@@ -4,7 +4,10 @@ import { reply } from './index.ts'
 
 // Goal: mistakes in `apply` reject a _strict_ command, which is the kind that current builds propose. The commands of
 // earlier builds are not checked, so that they keep their outcomes in a replay. The two kinds are applied as
-// `log.strict(session, sequence, command)` and `log.command(session, sequence, command)`.
+// `log.strict(session, sequence, command)` and `log.command(session, sequence, command)`. `log.open()` opens a session,
+// in which commands are numbered from 1. An outcome's type is `answer` if the command succeeded, and otherwise `thrown`.
+//
+// `apply` returns the next state, or `reply(state, result)` if the command also has a result.
 
 type Hits = { readonly hits: number; readonly list: number[] }
 const noHits = (): Hits => ({ hits: 0, list: [] })
@@ -73,10 +76,13 @@ test('commands of an earlier release keep their outcomes, and a restored member 
   const inPlace = true
   const byCopy = false
 
-  // An earlier release's command may change the state in place. It adds an undefined field, which the copy lacks.
+  // An earlier release's command may change the state in place, and this one adds an undefined field. A second member
+  // is then restored from a snapshot, which drops that field.
   expect(log.command(session, 1, inPlace)?.type).toBe('answer')
   log.copyTo(copy, { partBytes: 100 })
 
+  // A strict command may not add an undefined field. If the existing one counted too, only the first member would
+  // reject command 2, and the two would diverge.
   for (const member of [log, copy]) {
     expect(member.strict(session, 2, byCopy)?.type).toBe('answer')
     expect(member.strict(session, 3, inPlace)?.type).toBe('thrown')

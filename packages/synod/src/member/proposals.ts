@@ -56,7 +56,14 @@ const congestedSplit = 3
 
 /** A command that was proposed or forwarded, and is not decided yet. */
 interface Pending<Context> {
-  /** The command's operations and their callers. Undefined once those were answered, or put back in the queue. */
+  /**
+   * The command's operations (`bytes`) and their callers (`contexts`). Undefined once those were answered, or put back
+   * in the queue.
+   *
+   * A draft has up to three sections. First comes a _preface_, one operation that the host program may add to every
+   * command. The host's internal operations, such as lease expiries, follow from `internalStart`, and the clients'
+   * operations from `clientStart`.
+   */
   draft: Draft<Context> | undefined
   readonly command: Command
   /** The term whose leader is to propose the command. */
@@ -222,6 +229,7 @@ export class Proposals<Context> implements RequestTracker {
     // Step 3: remember the command until it is decided, and send it to the leader if that is another member.
     const bytes = inFlight.bytes + draft.bytes.length
     const departure = { at: now, commands: inFlight.commands + 1, bytes, commitIndex: status.decided }
+    // `applyTime.total` is how long the state machine has worked since the member started.
     const flight = this.window.depart(now, bytes, applyTime.total)
     const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
     assert(!this.pending.has(command.sequence), 'no command is proposed twice')
@@ -353,7 +361,7 @@ export class Proposals<Context> implements RequestTracker {
     if (pending?.term === term && pending.receiver === from) pending.isTaken = true
   }
 
-  /** On the leader: handles a command that another member has forwarded. */
+  /** On the leader: handles another member's command. `hasSpace` says whether the disks have room for another entry. */
   handleForward(
     from: NodeId,
     { term, lowest, command }: Extract<PeerMessage<never>, { type: 'forward' }>,
@@ -424,8 +432,8 @@ export class Proposals<Context> implements RequestTracker {
   private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
     const { arrivals, internalStart, clientStart } = draft
-    // `opened` is when the command's oldest operation arrived. That is its first internal or its first client
-    // operation.
+    // `opened` is when the command's oldest operation arrived. `arrivals` has that time for each operation. The oldest
+    // is the first of either the internal section or the clients' section.
     timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
     timings.decided = now
@@ -444,6 +452,8 @@ export class Proposals<Context> implements RequestTracker {
     // includes an election, and says nothing about the load.
     if (pending === undefined || pending.term !== status.term) return
 
+    // Two parts learn from this command's latency. Under overload, `shedding` uses it to predict which queued
+    // operations would be answered too late. The window grows or shrinks in `landed`.
     const now = ports.clock.now()
     const { shedding } = this.queue
     const unavoidable = this.unavoidableLatency(pending.receiver)
@@ -546,10 +556,7 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
   return bytes.length - lengthBytes * contexts.length
 }
 
-/**
- * The number of operations in a command that came through `submit`. It leaves out the _preface_, an operation that the
- * host program may put at the start of every command.
- */
+/** The number of operations in a command that came through `submit`, which is all of them except the preface. */
 function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

@@ -53,16 +53,19 @@ const cachedMax = 500
  */
 export class Connection {
   readonly db: DatabaseSync
-  /** The checksum of the ordinary tables. Its `mark` saves its sums, and `rewind` goes back to them. */
+  /**
+   * The checksum of the ordinary tables. Its `mark` saves its sums, and `rewind` goes back to them. It follows the
+   * changes with triggers, which `watch` creates and `unwatch` drops.
+   */
   readonly checksum: ChangeChecksum
-  /** The names of the columns with REAL affinity, in any table. */
+  /** The names of the columns that store floats (REAL affinity), in any table. */
   floatColumns: ReadonlySet<string> = new Set()
   /**
    * The migrations that have run here, and that use SQL which the earliest release of Synod refuses. A cluster has to
    * finish its upgrade of Synod before it may run them.
    */
   readonly scriptsNeedingUpgrade: Set<string> = new Set()
-  /** The checksum of the virtual tables, such as full-text indexes. */
+  /** The checksum of the virtual tables, such as full-text indexes. It records changes from `watch` to `unwatch`. */
   private readonly virtualChecksum: VirtualChecksum
   /** Detects that a virtual table has reached the largest rowid, after which SQLite would pick rowids at random. */
   private readonly rowids = new VirtualRowids((sql) => this.runInternal(sql, (query) => query.get() !== undefined))
@@ -80,7 +83,12 @@ export class Connection {
   }
   /** The role of the running statement. Undefined while Synod runs its own statements, which may do anything. */
   private role: Role | undefined
+  /** The time and the random numbers for the running statement. */
   private inputs: Inputs = { now: 0, random: () => 0 }
+  /**
+   * The tables that the authorizer treats specially. `shadows` are those in which virtual tables keep their data, and
+   * `cascading` those in which deleting a row changes other tables through a foreign key.
+   */
   private tables: SpecialTables = { shadows: new Set(), cascading: new Set() }
   /** Why the authorizer has refused the running statement. SQLite's own message does not say. */
   private refusal: string | undefined
@@ -104,7 +112,7 @@ export class Connection {
   private reloadCount = 0
   /** The current setting of `setDateHoisting`. */
   private hoistsDates: boolean | undefined
-  /** Set while a migration runs. */
+  /** Emulates `PRAGMA foreign_keys` for the running migration. Undefined if none runs. */
   private foreignKeys: MigrationForeignKeys | undefined
 
   constructor(db: DatabaseSync, disk: Disk = {}, rules: RulesInForce = standaloneRules) {
@@ -158,7 +166,7 @@ export class Connection {
 
     // A plain ANALYZE visits all tables, including Synod's own, which the user's SQL must not touch. What happens then
     // depends on the migration:
-    // - A new cluster's initial migrations cannot be rejected, so Synod's tables are skipped.
+    // - A new cluster's initial migrations (`isInitial`) cannot be rejected, so Synod's tables are skipped.
     // - A later migration is refused, because earlier releases refuse it too, and all members must agree.
     if (access.action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
 
@@ -167,9 +175,13 @@ export class Connection {
   }
 
   /**
-   * Returns this connection's part of the _running sum_, which covers the data that the main checksum, `checksum.sum`,
-   * misses. That is the virtual tables, and the rows that the main hash handles badly, which `checksum.wholeSum`
-   * covers. Returns null if the checksum of the virtual tables is unknown, because some of their changes were missed.
+   * The main checksum, `checksum.sum`, misses some data. So members also compare a second one, the _running sum_. This
+   * returns the connection's part of it, which adds up:
+   *
+   * - the checksum of the virtual tables, and
+   * - `checksum.wholeSum`, for rows that the main hash handles badly, such as those with a NUL in a text.
+   *
+   * Returns null if the checksum of the virtual tables is unknown, because some of their changes were missed.
    */
   runningSumPart(): number | null {
     const virtualSum = this.orFailStorage(() => this.virtualChecksum.read())
@@ -219,6 +231,7 @@ export class Connection {
 
   // Changes and transactions
 
+  // The next two are arrow functions, so that the redo log can keep them as steps.
   private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
     this.exec('SAVEPOINT change')
@@ -384,7 +397,8 @@ export class Connection {
   }
 
   /**
-   * Called after `write`, even if that has thrown. Returns a reason to reject the command, if the statement gave one.
+   * Called after `write`, even if that has thrown. Returns a reason to reject the command if the statement has given a
+   * virtual table the largest rowid. That check runs only once the cluster has agreed on it (`virtualRowidLimit`).
    */
   refusalAfter(sql: string): string | undefined {
     const statement = this.cached.apply.get(sql)
@@ -397,6 +411,7 @@ export class Connection {
    * of its changes, as with OR FAIL.
    */
   private runWithRedo<Result>(inputs: Inputs, parameterBytes: number, work: (inputs: Inputs) => Result): Result {
+    // The step notes the random numbers that `work` draws, so that `step.repeat` can give it the same ones.
     const step = new RepeatableStep(inputs, work)
     try {
       const result = step.run(inputs.random)
@@ -415,6 +430,7 @@ export class Connection {
     // sums are saved here and put back at the end.
     const sums = this.checksum.mark()
     this.isTransactionLost = false
+    // If the transaction was too large to be kept in memory, the redo log lacks some steps.
     if (!this.redo.isComplete) throw this.failStorage(cause)
 
     try {
@@ -494,6 +510,8 @@ export class Connection {
   /** Runs the next statement of a migration, and returns its length. */
   private runMigrationStatement(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
     const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
+    // While foreign keys are off, their ON DELETE and ON UPDATE actions must not run. `beforeStatement` throws if one
+    // would, and `afterStatement` if one has.
     this.runMigrationChore(inputs, () => keys.beforeStatement(statement.sourceSQL))
     this.runAs('migration', inputs, () => statement.all())
 

@@ -8,6 +8,9 @@ import { grpcCodes, roundTrip, startStreamingServer } from '../fixtures/grpc/str
 //
 // The server's method Hold pauses at once, and reads nothing until the test resumes it. `handlers.calls` lists its
 // calls, `handlers.taken` the lengths of the messages that it has received, and `handlers.seen` how its streams ended.
+//
+// `open` opens a stream, and records its events. `roundTrip` makes a unary call. Once that returns, the channel is
+// connected, and the server has read all earlier frames. `number` encodes an integer as a message.
 
 afterEach(closeAll)
 

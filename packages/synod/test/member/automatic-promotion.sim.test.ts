@@ -3,7 +3,8 @@ import type { NodeId } from '../../src/core/index.ts'
 import { electionTimeout, HealthCluster } from '../fixtures/health-cluster.ts'
 
 // Goal: a learner becomes a voter by itself only if it is healthy, and the new voters can commit. Method: whole members
-// on virtual disks and links. The members' health conditions are mocked.
+// on virtual disks and links. The members' health conditions are mocked. `cluster.present(id)` returns a running member,
+// whose `health.own.condition` is what it reports about itself. `blocked` means that it cannot apply entries.
 
 function votersOf(cluster: HealthCluster): readonly NodeId[] {
   return cluster.present(cluster.leaderId).status.membership.voters
@@ -11,7 +12,10 @@ function votersOf(cluster: HealthCluster): readonly NodeId[] {
 
 /** Adds `d` as a voter. It is a learner until the leader promotes it. */
 function addVoter(cluster: HealthCluster): void {
-  expect(cluster.change(cluster.leaderId, { type: 'addVoter', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
+  // A simulated member needs no address, so its metadata has only a format version.
+  const contact = '{"v":1}'
+  const result = cluster.change(cluster.leaderId, { type: 'addVoter', id: 'd', contact })
+  expect(result, 'the change has a place in the log').toHaveProperty('index')
   cluster.add('d')
   cluster.start('d')
 }

@@ -15,6 +15,10 @@ import './pbft.css'
 const quorumsHeight = 90
 /** The pixels for the table, if it stands beside the diagram. */
 const tableWidth = 400
+/** The limits, in pixels, on the height of a replica's row in the table and of its lane in the diagram. */
+const heightMin = 26
+const rowHeightMax = 64
+const laneHeightMax = 84
 
 /**
  * The playground's picture for PBFT, at the moment `at` of a recorded run. It follows one sequence number. A diagram
@@ -38,16 +42,16 @@ export function Picture(props: PictureProps): JSX.Element {
     ),
   )
 
-  // Each replica has a lane in the diagram and a row in the table. In a wide, low frame, the two stand side by side,
-  // and have the same height. Otherwise the table is below the diagram: a replica's row takes about half of that
-  // replica's share of the height, and its lane takes the rest. `clamp` takes a minimum, a value and a maximum.
-  const count = record.members.length
+  // In a wide, low frame, the table stands beside the diagram. Otherwise it is below.
   const isSideBySide = width > 760 && height < 560
   // The space for text, such as the legend.
   const textHeight = isSideBySide ? 44 : 94
   const freeHeight = height - headHeight - textHeight - (scene?.quorums === undefined ? 0 : quorumsHeight)
-  const rowHeight = clamp(26, freeHeight / (isSideBySide ? count : 2 * count), 64)
-  const laneHeight = isSideBySide ? rowHeight : clamp(26, freeHeight / count - rowHeight, 84)
+
+  // Side by side, a replica's row and lane both get its whole share of the height. Otherwise they have to split it.
+  const heightPerReplica = freeHeight / record.members.length
+  const rowHeight = clamp(heightMin, isSideBySide ? heightPerReplica : heightPerReplica / 2, rowHeightMax)
+  const laneHeight = isSideBySide ? rowHeight : clamp(heightMin, heightPerReplica - rowHeight, laneHeightMax)
 
   return (
     <div class={`pbft ${isSideBySide ? 'flat' : ''}`} style={{ '--row': `${rowHeight - 4}px` }}>
@@ -101,7 +105,7 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
   const isDown = lookAt(record, id, at) === undefined
   const slot = look?.slots.find(({ sequence }) => sequence === progress.sequence)
 
-  // The link `a>b` is the direction from a to b.
+  // `record.cuts` lists, over time, which links are cut. The link `a>b` is the direction from a to b.
   const cutLinks = latest(record.cuts, at)?.links ?? new Set()
   const isCutBothWays = (other: NodeId): boolean => cutLinks.has(`${id}>${other}`) && cutLinks.has(`${other}>${id}`)
   const isCutOff = cutLinks.size > 0 && record.members.every((other) => other === id || isCutBothWays(other))

@@ -50,7 +50,10 @@ export class Recorder<P extends Participant> implements Environment<MessageOf<P>
     }
   }
 
-  /** Prepares for a handler run on this node. Its first random choices repeat `choices`. */
+  /**
+   * Prepares for a handler run on a running node (`Up`), which has these timers, unsynced records and held messages.
+   * The run's first random choices repeat `choices`.
+   */
   begin({ timers, unsynced, held }: Up<P>, choices: readonly Choice[]): void {
     this.sent = []
     this.outputs = []
@@ -61,7 +64,10 @@ export class Recorder<P extends Participant> implements Environment<MessageOf<P>
     this.prescribed = choices
   }
 
-  /** The effects that stay in the node after the run: its timers, and what waits for the disk. */
+  /**
+   * The effects that stay in the node after the run: its timers, and what waits for the disk. The timers and the held
+   * messages are sorted (`unordered`), so that two states that differ only in their order count as one.
+   */
   pendingEffects(): Pick<Up<P>, 'timers' | 'unsynced' | 'held'> {
     return { timers: [...this.timers].toSorted(), unsynced: this.unsynced, held: unordered(this.held) }
   }
@@ -96,6 +102,7 @@ export class Recorder<P extends Participant> implements Environment<MessageOf<P>
     )
   }
 
+  /** Makes a random choice: the prescribed one if there is any left, and otherwise the first alternative. */
   choose(alternatives: number): number {
     const chosen = this.prescribed[this.choices.length]?.chosen ?? 0
     this.choices.push({ alternatives, chosen })

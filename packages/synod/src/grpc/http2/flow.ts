@@ -7,6 +7,10 @@ import { framed, messagePrefixLength, noBytes, type Stream } from './stream.ts'
 //
 // A message may have a _tail_: bytes that follow it on the wire as part of it, and that are never copied into a queue.
 // That lets many streams send the same large payload.
+//
+// Each `Stream` holds its own window (`sendWindow`) and queue. `queued` is the first message in that queue, and
+// `queuedOffset` is how much of it has been written. `lastFlags` is END_STREAM if nothing will follow the queue.
+// `stream.sent()` tells the call that bytes were written: a unary call once, and a streaming call after every frame.
 
 /**
  * The quota of queued bytes that one connection may write in one tick of the event loop. Without it, a peer that reads
@@ -91,6 +95,7 @@ export class Sender {
       return
     }
 
+    // Otherwise queue the message. `framed` copies it, and puts the prefix before the copy.
     this.bytes(stream, framed(message, tail.length), tail)
   }
 
@@ -123,7 +128,10 @@ export class Sender {
 
   /** Adds bytes to the counts of queued bytes, or removes them if `bytes` is negative. */
   private countQueued(stream: Stream, bytes: number): void {
-    // The memory budget already limits such a response, so it must not count toward a second limit.
+    // `pacedBy` says what else keeps this response from piling up:
+    // - 'budget': it has reserved its size in the server's memory budget, so it must not count toward a second limit.
+    // - 'writer': it is written in parts, and its writer waits while too much is unsent.
+    // - undefined: nothing does.
     if (stream.pacedBy === 'budget') return
     this.queuedBytes += bytes
     this.serverTotals.queuedBytes += bytes

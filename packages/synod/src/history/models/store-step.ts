@@ -12,6 +12,11 @@ import type { StoreState } from './store-run.ts'
 
 // The transition function of the `store` model. It runs an operation on the model's state, and compares the outcome
 // with the result that the history has recorded.
+//
+// The model is a key-value store like etcd's. `run(state, request)` executes a request, and returns the state `after`
+// it with the `response`. A state links to the one before it, so `at(state, revision)` can return an earlier state.
+//
+// The operations `observe` and `within` come from no client. The checker derives them from the history.
 
 /**
  * Returns the state after an operation, or undefined if it cannot have this result in this state. A `result` of
@@ -24,12 +29,13 @@ export function step(
 ): StoreState | undefined {
   switch (operation.type) {
     case 'observe':
-      // The observed revisions must exist by now, with the observed changes.
+      // The history reports that these revisions were seen. So they must exist by now, with the same changes.
       return hasRevisions(state, operation.seen) ? state : undefined
     case 'within': {
-      // A write with an unknown outcome (see `prepare`). It must change nothing, or create one of the listed revisions.
+      // This replaces a write with an unknown outcome, and lists the revisions that the write could have created.
       const { after } = run(state, operation.request)
-      return after === state || operation.revisions.includes(after.revision) ? after : undefined
+      const hasChangedNothing = after === state
+      return hasChangedNothing || operation.revisions.includes(after.revision) ? after : undefined
     }
     case 'compact':
       return applyCompaction(state, operation.revision, result)
@@ -75,8 +81,9 @@ function applyCompaction(state: StoreState, revision: number, result: StoreResul
     return fits ? state : undefined
   }
 
-  if (result !== undefined && (result.type !== 'compact' || result.revision !== state.revision)) return undefined
-  return { ...state, compacted: revision }
+  // A successful compaction reports the store's current revision.
+  const fits = result === undefined || (result.type === 'compact' && result.revision === state.revision)
+  return fits ? { ...state, compacted: revision } : undefined
 }
 
 function compactionError(state: StoreState, revision: number): 'future-revision' | 'compacted' | undefined {

@@ -41,7 +41,10 @@ export interface ChandraTouegPast {
   readonly broken?: string
 }
 
-/** The same timer as the model checker sees it. A node adds a prefix to the timers of its detector. */
+/**
+ * When this timer fires, the node's detector suspects the current coordinator. The model checker sees the timer with
+ * the prefix that a node adds to all timers of its detector.
+ */
 const prefixedSuspicionTimer = `detector:${suspicionTimer}`
 
 /**
@@ -63,17 +66,26 @@ export function chandraTouegModel(
   const nodes = nodeNames(bounds.servers)
   const coordinatorOf = (round: number): NodeId => present(nodes[round % nodes.length], 'each round has a coordinator')
   const { rounds, proposals, crashes, suspicions, lateDisk } = bounds
+
+  // Convert the protocol's invariants to properties of one state, and to properties of one step between two states.
   const invariants = chandraTouegInvariants(nodes.length)
+  const stateProperties = invariants
+    .filter(({ name }) => stateInvariantNames.has(name))
+    .map((invariant) => inOneSituation<ChandraTouegState, ChandraTouegPast>(invariant))
+  const stepProperties = invariants
+    .filter(({ name }) => stepInvariantNames.has(name))
+    .map(betweenTwo<ChandraTouegState>)
 
   return {
     nodes,
     make: (env) => {
       const node: ChandraToueg = new NodeClass(env, nodes, {
         detector: (detectorEnv, _nodes, detectorStates) => {
-          // A node has room for the states of two detectors, one of which may wrap the other. It consults `output`.
-          const place = (): DetectorState => detectorStates().output
+          // A detector keeps its state inside the node's. There are two places for it, because one detector may wrap
+          // another. The node reads its suspects from the place `output`.
+          const detectorState = (): DetectorState => detectorStates().output
           const currentCoordinator = (): NodeId => coordinatorOf(node.state.round)
-          return new ArbitraryDetector(detectorEnv, place, currentCoordinator)
+          return new ArbitraryDetector(detectorEnv, detectorState, currentCoordinator)
         },
         // The delay before messages are sent again. It has no effect, because a model has no time.
         againMin: 1,
@@ -89,9 +101,7 @@ export function chandraTouegModel(
     history: decisionHistory,
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ broken }) => broken },
-      ...invariants
-        .filter(({ name }) => stateInvariantNames.has(name))
-        .map((invariant) => inOneSituation<ChandraTouegState, ChandraTouegPast>(invariant)),
+      ...stateProperties,
       { kind: 'sometimes', name: 'decided', seen: ({ history }) => history.decided !== undefined },
       {
         kind: 'sometimes',
@@ -107,7 +117,7 @@ export function chandraTouegModel(
       },
       { kind: 'sometimes', name: 'a nack', sent: ({ type }) => type === 'nack' },
     ],
-    steps: invariants.filter(({ name }) => stepInvariantNames.has(name)).map(betweenTwo<ChandraTouegState>),
+    steps: stepProperties,
     bounds: {
       crashes,
       // How often each timer may fire. The `again` timer, which repeats messages, never does.
@@ -115,10 +125,12 @@ export function chandraTouegModel(
       // When a timer may fire. `firesText` tells the user which cases this leaves out.
       fires: (timer, { round, decided }) => timer === prefixedSuspicionTimer && round > 0 && decided === undefined,
       firesText: 'a suspicion before the first round and after the decision: nothing comes of it',
+      // The calls that clients may make, each once.
       inputs: Array.from({ length: proposals }, (_, i) => ({
         name: `propose ${i + 1}`,
         call: (process: ChandraToueg) => void process.propose(valueNumbered(i + 1)),
       })),
+      // The search does not continue beyond the highest round.
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
@@ -146,7 +158,7 @@ const decisionHistory: HistoryFold<ChandraTouegPast> = {
   },
 }
 
-/** The model for `synod explore`. */
+/** The model for `synod explore`. `integer` takes a bound's help text, default, minimum and maximum. */
 export const explorableChandraToueg: Explorable = describeModel({
   name: 'chandra-toueg',
   description: 'Consensus with an unreliable failure detector (Chandra and Toueg)',

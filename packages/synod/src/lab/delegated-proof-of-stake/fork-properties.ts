@@ -8,8 +8,15 @@ import type { ForkBounds, Shared, State } from './fork-state.ts'
 // A block is _proposed_ once more than two thirds of the producers have confirmed it, and _irreversible_ once that many
 // know it to be proposed. A branch's _lock_ is its term (which election it follows) and its proposed height. A producer
 // that has signed a block builds on no branch with a lower lock.
+//
+// In the model's state, `processes` holds the two branches, each as of its last block (its tip). The second is null
+// until the chain forks. `shared.fork` is then the height of the last block that they have in common. A branch's
+// `electedAt` is the height of the block that elected its current producers, or 0 for the initial ones.
 
-/** An `always` property must hold in every state, and a `sometimes` property in at least one. */
+/**
+ * An `always` property must hold in every state, and a `sometimes` property in at least one. `replaced` is the number
+ * of producers that an election replaces. With 0, the model has no election.
+ */
 export function forkProperties({
   oneStage = false,
   replaced,
@@ -58,9 +65,10 @@ export function forkProperties({
       kind: 'always',
       name: 'no rival outranks an irreversible block',
       broken: (state) => {
-        const outranked = irreversibleBranches(state).find(
-          ({ winner, rival }) => compareLocks(rival, { term: winner.term ?? 0, proposed: finalHeightOf(winner) }) >= 0,
-        )
+        const outranked = irreversibleBranches(state).find(({ winner, rival }) => {
+          const irreversibleLock = { term: winner.term ?? 0, proposed: finalHeightOf(winner) }
+          return compareLocks(rival, irreversibleLock) >= 0
+        })
         return (
           outranked && `block ${finalHeightOf(outranked.winner)} is irreversible, but producers may move to its rival`
         )

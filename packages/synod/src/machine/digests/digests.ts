@@ -7,7 +7,10 @@
 import { extraSumsDiffer, type ExtraSums } from './extra-sums.ts'
 import type { Digest } from '../log/operations.ts'
 
-/** A digest that this member has computed. */
+/**
+ * A digest that this member has computed. It inherits the `index` of the log entry, and the checksum (`sum`) and
+ * `length` of the state's snapshot.
+ */
 export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
   /**
    * With a machine's own `snapshot` function, or with SQLite, two equal states can have different snapshots, and so

@@ -31,7 +31,7 @@ function extend(parent: Entry, content: Partial<Block> = {}): Entry | undefined 
   const slot = content.slot ?? parent.block.slot + 1
   const producer = producerOf(slot, parent) ?? ''
   // A block confirms the heights from `confirmsFrom` up to its own. The default continues from its producer's
-  // previous block.
+  // previous block, which `last` holds.
   const confirmsFrom = (parent.last[producer]?.height ?? 0) + 1
   const block = { ...first, id: `${slot}`, parent: parent.block.id, slot, producer, confirmsFrom, ...content }
   const branch = branchAfter(parent, block, options)
@@ -59,7 +59,7 @@ test('pitfall N22: a missed turn is skipped without shifting later turns', () =>
 })
 
 test('pitfall N22: a new schedule starts once the block that proposes it is irreversible', () => {
-  // a has the least stake behind it, so e takes its seat.
+  // There are four seats. x has a stake of 3 and y of 2, so b, c and e get 5, d gets 3, and a gets 2. e takes a's seat.
   const choices = [choice('x', 'b c d e'), choice('y', 'a b c e')]
   let entry = extendValid(root, { choices })
   expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'd', 'e'] })
@@ -86,6 +86,7 @@ test('the old producers make nothing irreversible after the block that replaces 
 
   // The new producers start from the election all the same. `term` is the height at which they were elected.
   expect(entry).toMatchObject({ term: 1, proposed: 1, irreversible: 1 })
+  // `confirmations` lists who has confirmed each block after the proposed one. The old producers' no longer count.
   expect(entry.confirmations.flat()).toEqual([])
 })
 

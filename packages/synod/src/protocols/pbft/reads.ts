@@ -61,6 +61,8 @@ export function onTellCommitted({ state }: PbftContext, { id, sequence }: TellCo
 
 /** The highest sequence number that this replica's commit may have helped to decide. */
 export function committedOf(state: PbftState): Sequence {
+  // `changing` is set during a view change. `stable` is the latest checkpoint that a quorum has confirmed. `slots` has
+  // the progress of each sequence number.
   const { view, changing, newView, stable, slots } = state
   const hasViewStarted = changing === undefined
   let highest = Math.max(decidedOf(state), stable.sequence)
@@ -84,9 +86,11 @@ export function committedOf(state: PbftState): Sequence {
  * The highest response would be safe, but a faulty replica could invent a huge one and stall the read. So this skips as
  * many of the highest responses as is safe.
  *
- * A decided request has commits from a quorum, so at least quorum − f honest replicas would respond with its sequence
- * number or a higher one. Each replica that has not responded may be one of those, and the remaining number is `rank`.
- * With the responses sorted from the highest down, the one at that rank therefore still covers the request.
+ * 1. A decided request has commits from a quorum. So at least quorum − f honest replicas know of it, and would respond
+ *    with its sequence number or a higher one.
+ * 2. At worst, every replica that has not responded is one of those. Subtracting them leaves `rank`, the number of
+ *    responses that certainly cover the request.
+ * 3. So with the responses sorted from the highest down, the first `rank` all cover it. The last of those is returned.
  *
  * With four replicas, for example, a quorum is 3 and f is 1. So at least two honest replicas know of each decision:
  *

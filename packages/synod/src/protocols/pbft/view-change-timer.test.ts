@@ -92,11 +92,13 @@ test('the timeout resets if the new primary makes progress immediately', () => {
   propose(world, 'c', 'x')
   loseAll(world)
 
+  // The backups give up on a, which hears nothing from now on. b starts view 1, and orders a new request.
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.timeout('viewChange'))
   world.deliverAll(({ to }) => to !== 'a')
   propose(world, 'd', 'y')
   world.deliverAll(({ to }) => to !== 'a')
 
+  // The view change is over (`changing` is unset), and with no failed view, the timeout is back at its start.
   for (const id of ['b', 'c', 'd'])
     expect(world.node(id).state, id).toMatchObject({ view: 1, changing: undefined, failedViews: 0 })
 })
@@ -112,6 +114,7 @@ test('a request for a higher view counts toward starting the timer for a lower o
   loseAll(world)
   expect(timeoutOf(world, 'a')).toBe(undefined)
 
+  // a has only two requests for view 1, and a quorum is three. c's request for view 2 counts as the third.
   tell(world, 'c', 'a', emptyViewChange(world, 'c', 2))
   expect(timeoutOf(world, 'a')).toBe(1000)
 })

@@ -4,7 +4,11 @@ import { present } from '../../core/index.ts'
 import { StakeWorld } from '../../lab/proof-of-stake/stake-world.ts'
 import { proofOfStakeBlocks } from './block.ts'
 
-// Four validators run for some slots (`pass`). The test then signs a second block in the name of a slot's producer.
+// What validators do with a block whose producer misbehaves. Time is divided into slots, in each of which one validator
+// produces a block. Four validators run for some slots (`pass`). The test then signs a second block, the rival, in the
+// name of a slot's producer. To sign two blocks for one slot is to equivocate, and to be slashed is to lose one's stake.
+//
+// `state.ledger.chain` is the chain's ID, which signatures cover. `state.decided` lists the final blocks.
 
 test('a proposer that equivocates but votes honestly is slashed, and finality continues', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
@@ -18,6 +22,7 @@ test('a proposer that equivocates but votes honestly is slashed, and finality co
   const content = { ...block, parent, votes: [] }
   const rival = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
 
+  // Every validator receives the rival, and so has the evidence.
   for (const id of world.ids)
     world.ask(id, (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, producer))
   world.pass(16)
@@ -44,6 +49,7 @@ test('a block is rejected if a payment was not signed by its sender', () => {
     return chain.tree.get(rival.id) !== undefined
   }
 
+  // The amounts differ, so that the second rival is certainly another block than the rejected one.
   expect(isAccepted({ signer: 'c', amount: 1 }), "c signs b's payment").toBe(false)
   expect(isAccepted({ signer: 'b', amount: 2 }), 'b signs its own payment').toBe(true)
 })

@@ -50,6 +50,7 @@ export class OnLeader implements Execution {
     this.forwarder = new Forwarder({ ...parts, machine: parts.machine.state, intake })
     this.timerJobs = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
 
+    // `signals` are the member's internal events. `received` is emitted for a message from a peer.
     parts.signals.received.on(({ from, bytes }) => this.received(from, bytes))
 
     // `proposing` is emitted just before the member proposes the operations that it has collected. The forwarder goes
@@ -71,10 +72,12 @@ export class OnLeader implements Execution {
     return command.text.length
   }
 
+  /** Whether the command has not left this member yet. If its caller gives up now, it will never be applied. */
   isQueued(sent: SentCommand): boolean {
     return this.forwarder.isQueued(sent)
   }
 
+  /** On the leader: fires up to `count` of the timers that are due. Resolves with whether that has succeeded. */
   async fire(count: number): Promise<boolean> {
     return this.timerJobs.fire(count)
   }

@@ -57,6 +57,10 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly requests: RequestHistory<SimulatedParticipant<P, Message, Durable>> | undefined
   private acceptedInputs = 0
 
+  /**
+   * `decidesRepeatedlyInTrial` simulates a separate run to find out whether the protocol decides more than once, as a
+   * replicated log does. The liveness check needs to know that.
+   */
   constructor(
     description: ProtocolDescription<P, Message, Durable>,
     plan: Plan,
@@ -95,7 +99,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return this.checkedSettings
   }
 
-  /** Creates a node's process, at each of its starts. */
+  /** Creates a node's process, at each of its starts. `ports` are its virtual clock, disk and links. */
   member(id: NodeId, ports: Ports, diskId: string): SimulatedParticipant<P, Message, Durable> {
     const { codec, plan, description } = this
     const make = (env: ParticipantEnvironment<Message, Durable> & Responds): P => this.createProtocol(env)
@@ -151,6 +155,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     if (attack === undefined) return makeHonest(env)
 
     const { world } = this.context
+    // The attack has its own stream of random numbers. `forge` is the user's function for falsifying a message.
     const stream = world.draws.for(`attack of ${env.self} in life ${world.node(env.self).life}`)
     const forge = description.byzantine?.forge
     return byzantineNode<P, Message, Durable>({
@@ -177,7 +182,9 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   node(id: NodeId): ParticipantNode<P['state']> | undefined {
     if (id in this.settings.byzantine) return undefined
     const observed = this.observed.get(id)
-    return observed === undefined || observed.incarnation === 0 ? undefined : observed
+    // `incarnation` counts the node's starts, and is 0 until it has first read its disk.
+    const hasReadDisk = observed !== undefined && observed.incarnation !== 0
+    return hasReadDisk ? observed : undefined
   }
 
   /** Passes a client's operation to a node, and calls `answer` with the outcome. */
@@ -286,6 +293,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return this.progress.isLog()
   }
 
+  /** The extra time that the liveness check gives the core, because its slowest node may lack many inputs. */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     return this.progress.catchUpTime(core, this.acceptedInputs)
   }

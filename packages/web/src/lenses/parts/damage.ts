@@ -9,6 +9,7 @@ import { phrase } from '../../recording/phrase.ts'
 // the last entries of the member's log, and `firstCell` is the number of entries before them. `isFirm` means committed.
 //
 // The functions run again and again as the run grows. The page shows only the first damage with a given `name`.
+// In a `phrase`, a value in an array is shown as a member, and any other value as plain text.
 
 /** Two members have decided different values. `decided` returns an empty string until a member has decided. */
 export function splitDecision<Shown extends Look>(
@@ -38,6 +39,7 @@ export interface Entry extends Cell {
   readonly index: number
 }
 
+/** The log entries that one look shows, each with its member and index. */
 export function entriesOf({ id, look: { cells, firstCell } }: Seen<Look>): readonly Entry[] {
   return cells.flatMap((cell, i) => (cell === undefined ? [] : [{ ...cell, id, index: firstCell + i + 1 }]))
 }

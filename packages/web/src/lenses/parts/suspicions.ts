@@ -22,7 +22,10 @@ export function meaningOfDetector(message: DetectorMessage): Meaning {
   return { kind: 'asks', text: `I suspect ${message.suspected.join(', ')}`, isOnce: true }
 }
 
-/** Reports the changes in a member's list of suspects. */
+/**
+ * Reports the changes in a member's list of suspects, as sentences for the playground. In a `phrase`, an array is
+ * inserted as a list of members, such as "a and b".
+ */
 export function suspicions(
   id: NodeId,
   suspects: readonly NodeId[],

@@ -38,6 +38,8 @@ export function whyNoStatus(
 ): keyof typeof noStatusTexts {
   if (isWaitingForQuorum(error)) return 'waiting'
   if (refuses === true) return isUntrusted(error) ? 'untrusted' : 'refuses'
+
+  // Nothing came from this URL. Find the member that it belongs to, and see whether the others report hearing from it.
   const isHeard = members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, reports))
   return isHeard ? 'unreachable' : 'silent'
 }
@@ -65,6 +67,7 @@ export function absentMembers(reports: readonly StatusReport[], members: readonl
 function isUnheardByMost(id: bigint, reports: readonly StatusReport[]): boolean {
   const responses = reports.flatMap(({ response }) => response ?? [])
   const others = responses.filter(({ header }) => header.memberId !== id)
+  // In `phis`, a member reports its suspicion of each peer, as a number φ that grows while the peer is silent.
   const notHearing = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= deadPeerPhi))
   return notHearing.length > others.length / 2
 }

@@ -35,7 +35,10 @@ export type Renamed = typeof renamed
 
 type AddsAliases<Names extends Readonly<Record<string, string>>> = ReturnType<typeof formerNames<Names>>
 
-/** For each part, a function that adds the former names to that part in place, and returns the part. */
+/**
+ * For each part, a function that adds the former names to that part in place, and returns the part. `formerNames`
+ * builds such a function from a map of names.
+ */
 export const addAliases: {
   readonly counters: AddsAliases<{ readonly led: 'leaderChanged' }>
   readonly journal: AddsAliases<{ readonly holder: 'dependencies' }>

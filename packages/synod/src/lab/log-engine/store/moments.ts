@@ -40,6 +40,10 @@ export class Moments {
   /** Called for each moment, with the member at which it happened. */
   listener: ((moment: Moment, id: NodeId) => void) | undefined
   private readonly previousByMember = new Map<NodeId, Previous>()
+  /**
+   * Every member makes each membership change sooner or later. These two pick out the occasions that count as moments:
+   * a change that is new to the cluster, and any change at the leader.
+   */
   private readonly loggedChanges = new DistinctChanges()
   private readonly committedChanges = new DistinctChanges()
   /** The highest index that any member has decided. */

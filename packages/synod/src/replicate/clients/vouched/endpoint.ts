@@ -1,7 +1,8 @@
 import type { Link, LinkEnd } from '../calling/link.ts'
 
-// What a PBFT client's `Panel` remembers about the connection to one member: why it last failed, when to connect again,
-// and how long the member may stay silent.
+// A PBFT client trusts no single member, so it stays connected to all of them, and sends each its questions. This file
+// has what the client remembers about one such connection: why it last failed, when to connect again, and how long the
+// member may stay silent.
 
 /** The state of the connection to one address. */
 export interface Endpoint {
@@ -36,6 +37,7 @@ export function toleratedSilenceMs({ problem, endedConnections }: Endpoint): num
   return baseSilenceMs * Math.min(1 + endedConnections, silenceFactorMax)
 }
 
+/** Notes why the connection has ended, and sets the time of the next attempt. */
 export function recordEndedConnection(endpoint: Endpoint, end: LinkEnd): void {
   const pauseMs = Math.min(reconnectPauseMaxMs, reconnectPauseMinMs * 2 ** endpoint.endedConnections)
 

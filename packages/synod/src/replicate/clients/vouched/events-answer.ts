@@ -5,8 +5,9 @@ import type { Replica } from '../../replica.ts'
 import { cancelled } from '../serving/share.ts'
 import { eventsFields, readEventsQuestion } from './questions.ts'
 
-// A PBFT client that trusts no single member asks each member for the events after a position. This file collects one
-// member's answer, which its `Witness` then signs.
+// Commands can emit events, each of which has a _position_ in the event log. A PBFT client that trusts no single member
+// asks each member for the events after a position. This file collects one member's answer, which the member then
+// signs. An answer is a list of texts, called fields.
 
 /** No more events are added to an answer once it has this length. */
 const eventsLengthMax = 256 * 1024
@@ -26,17 +27,22 @@ export async function waitForEvents(
     // The subscription serves only to wait for the first event, so the event is neither decoded nor used.
     for await (const _ of subscriptions.from({ after, signal }, (text) => text)) break
   } catch (error) {
-    // If the position is expired or unknown, the client needs proof of that. So this rejection becomes the signed
-    // answer.
     const isBadPosition = error instanceof Rejected && error.detail.code.startsWith('position-')
-    if (isBadPosition) return [outcomeText(thrownOf(asThrowable(error)))]
-    throw error
+    if (!isBadPosition) throw error
+
+    // The client needs proof that its position is expired or unknown. So this rejection becomes the signed answer. It
+    // is encoded like an error that a command has thrown.
+    const rejectionField = outcomeText(thrownOf(asThrowable(error)))
+    return [rejectionField]
   }
 
+  // Read the events from the log, a batch at a time.
+  const eventLog = machine.state.system.events
   const events: LoggedEvent[] = []
   let length = 0
   while (length < eventsLengthMax) {
-    const next = machine.state.system.events.after(events.at(-1)?.position ?? after)
+    const lastPosition = events.at(-1)?.position ?? after
+    const next = eventLog.after(lastPosition)
     // The event log returns a string instead of events if it cannot serve the position.
     if (typeof next === 'string' || next.length === 0) break
 
@@ -44,6 +50,7 @@ export async function waitForEvents(
     events.push(...next)
   }
 
+  // If the client has left, or the wait has ended without an event, there is nothing to sign.
   if (signal.aborted || events.length === 0) throw cancelled()
   return eventsFields(events)
 }
