@@ -67,7 +67,12 @@ export class Hedge<Answer> {
 
       // Wait for the response, but only for this member's share of the time. The last member gets all that is left.
       const isLast = search.remainingMembers === 0
-      await (isLast ? attempt : firstOf([attempt], search.share))
+      if (isLast) {
+        await attempt
+      } else {
+        const timeoutMs = search.share
+        await firstOf([attempt], timeoutMs)
+      }
       if (this.isSettled) return
       this.mayHaveOpenAttempts = true
     }
@@ -84,7 +89,8 @@ export class Hedge<Answer> {
       this.outcome.resolve({ answer })
     } catch (error) {
       if (error instanceof GrpcError && search.failsOver(error)) {
-        // Note the reason, for the error message in case no member responds, and leave the request unsettled.
+        // Another member may do better, so the request stays unsettled. Note the reason, for the error message in case
+        // no member responds.
         search.failures.set(endpoint, error.message)
         return
       }

@@ -17,6 +17,9 @@ import type { Status } from './statuses.ts'
 import type { Needs } from './parts.ts'
 import type { Responses } from './responses.ts'
 
+// The path of a write from a client's gRPC call (`Unary`) to its response. `Needs` selects the parts of the server that
+// a function uses: `access` checks permissions, `space` enforces the quota, and `responses` encodes the response.
+
 /** Proposes a validated operation in the caller's name, and responds when it has been applied. */
 export function propose(
   { access, responses }: Needs<'access' | 'responses'>,

@@ -62,7 +62,8 @@ test.each(['apply', 'commit'])('a storage failure in %s halts the member, and th
 test('a storage is not saved once the guard has halted the member', () => {
   const saves: number[] = []
   const files: StorageFiles = { ...idleFiles, save: (index) => saves.push(index) }
-  // The guard decides whether commands are applied, and may halt the member. This stand-in applies all of them.
+  // The guard decides whether commands are applied, and may halt the member. This stand-in applies all of them. After a
+  // halt, the outcomes may differ from those on the other members, so they must not reach the disk.
   const guard = { hasStopped: false, applied() {}, snapshotAt() {}, outcomeOf() {} }
   const log = new StorageLog(withFiles(spiedMachine([]), files), { guard: guard as never }).upgrade(1)
   // `stored.save(index)` saves the storage as of that log entry. The upgrade is entry 2, and the command is entry 3.
@@ -77,6 +78,7 @@ test('a storage is not saved once the guard has halted the member', () => {
 
 test('commands wait while the storage’s files are busy', () => {
   const calls: string[] = []
+  // The files report that they are busy this many more times.
   let busyPolls = 0
   const isBusy = (): boolean => {
     if (busyPolls === 0) return false
@@ -113,6 +115,7 @@ test('a busy storage makes the member wait, and wait again if it is woken too ea
   const block = (reason: string): (() => void) => {
     return () => void calls.push(`wake from ${reason}`)
   }
+  // The member's time slice never runs out, so only the storage can make it wait.
   const control = { isSliceOver: false, block }
   const entry = entryOf({ type: 'upgrade', version: 1, time: 0, kind: 'custom' })
 

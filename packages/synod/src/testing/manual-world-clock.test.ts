@@ -64,12 +64,14 @@ describe('the clock', () => {
     expect(world.node('a').state).toEqual(['once at 500'])
   })
 
-  test('manual control neither moves the clock nor tosses the coin', () => {
-    // The coin answers a node's random choices. Neither a timer's range nor the time to mine may use it.
+  test('firing a timer by hand neither moves the clock nor tosses the coin', () => {
+    // A test supplies the `coin` to control a node's random choices. The world has random delays of its own: that of a
+    // timer with a range, and the time to mine a block. It must not use the coin for those.
     const tosses: NodeId[] = []
     const world = recorders({ coin: (id) => tosses.push(id) })
     setTimer(world, 'once', 100, 200)
     startMining(world)
+    // `wait` returns the range with which a pending timer was set.
     expect(world.wait('a', 'once')).toEqual({ min: 100, max: 200 })
 
     world.fire('a', 'once')

@@ -38,7 +38,8 @@ test('a member that halts in the middle of an entry does not save the commands t
   await first.propose(0)
   await first.close()
 
-  // Without its database, the member must replay them, and the stricter code throws at the eighth.
+  // Without its database, the member must replay them. The stricter code throws at the eighth, so the member halts with
+  // only seven of the entry's eight rows. It must not save that database as if it had the whole entry.
   rmSync(join(options.data, 'state.sqlite'))
 
   // This function rejects with the reason for the halt, whether that comes during the start or after it.
@@ -48,6 +49,7 @@ test('a member that halts in the middle of an entry does not save the commands t
   }
   await expect(runStricter()).rejects.toThrow('command 8 was applied before this restart')
 
+  // With the original code, the eighth command is applied after all, and no row is missing.
   const fixed = await cluster.start({ ...options, machine: machineWithLimit(Infinity) })
   expect(await fixed.read((db) => db.prepare(countRows).get())).toEqual({ count: 9 })
 })

@@ -58,10 +58,12 @@ export class MemberPainter {
     const samples = this.lanes.view.record.samples(id)
 
     // Begin with the sample that is in effect at the left edge.
-    let stretchStart = samples[Math.max(0, firstAfter(samples, this.lanes.from, timeOf) - 1)]
+    const firstVisibleIndex = firstAfter(samples, this.lanes.from, timeOf)
+    let stretchStart = samples[Math.max(0, firstVisibleIndex - 1)]
     if (stretchStart === undefined) return
 
-    for (const sample of samples.slice(firstAfter(samples, stretchStart.at, timeOf))) {
+    const laterSamples = samples.slice(firstAfter(samples, stretchStart.at, timeOf))
+    for (const sample of laterSamples) {
       if (stretchKeyOf(sample.look) === stretchKeyOf(stretchStart.look)) continue
 
       this.drawStretch(id, stretchStart.look, stretchStart.at, sample.at)
@@ -79,7 +81,8 @@ export class MemberPainter {
     const right = this.lanes.x(to)
     const y = this.lanes.y(id)
 
-    // A leader that proposes a value has that value's color. A member that `asks` is a candidate.
+    // A leader that proposes a value has that value's color, and any other leader is blue (`gives`). A member that
+    // `asks` is a candidate.
     const value = look?.value ?? ''
     const styles = {
       leads: { color: colors[value === '' ? 'gives' : hueNameOf(value)], width: 5, dash: [] },

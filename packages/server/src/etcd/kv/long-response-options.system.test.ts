@@ -9,7 +9,7 @@ import {
 } from '../../../test/fixtures/kv/many-keys.ts'
 
 // A response with many keys is built in steps. The request's limit, sort order and `prevKv` apply to the whole
-// response, and not to each step.
+// response, and not to each step. The store has 3,500 keys (`keyCount`), which is enough for several steps.
 
 type RangeResponse = {
   readonly kvs: readonly { readonly key: string; readonly value?: string }[]
@@ -29,7 +29,7 @@ test('a limit that takes several steps to reach is honored', async () => {
   expect(all.more).toBeFalsy()
 })
 
-test('a range that names a target and no order is sorted as a whole', async () => {
+test('a range with a sort target but no sort order is sorted as a whole, in ascending order', async () => {
   const { store, client } = await startNodeWithManyKeys()
   // Rewrite the first key, so that it comes last when the keys are sorted by their modification.
   store.apply(putOf(Buffer.from(keyName(0)), Buffer.from('later')))
@@ -39,7 +39,7 @@ test('a range that names a target and no order is sorted as a whole', async () =
   expect(kvs.at(-1)?.key).toBe(btoa(keyName(0)))
 })
 
-test('a long deletion returns all that it deleted, in parts', async () => {
+test('a deletion of many keys returns all of them, and then lets their revisions be freed', async () => {
   const { store, client } = await startNodeWithManyKeys()
   const { kvs } = (await client.call('KV/Range', allKeys)) as RangeResponse
 
@@ -50,5 +50,6 @@ test('a long deletion returns all that it deleted, in parts', async () => {
     deleted: String(keyCount),
     prevKvs: kvs,
   })
+  // While the response is built, it keeps the deleted values from being freed. That must have ended.
   expect(holdsNoRevision(store)).toBe(true)
 })

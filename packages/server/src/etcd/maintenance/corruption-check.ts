@@ -49,6 +49,7 @@ export class CorruptionCheck implements StoreObserver {
   differing = 0
   private readonly member: LocalMember
   private readonly settings: CorruptionCheckSettings
+  /** Manages the marker file, and makes a barred member wait until it has passed a check. */
   private readonly bar: CorruptionBar
   private running: Running | undefined
 
@@ -166,6 +167,7 @@ export class CorruptionCheck implements StoreObserver {
     }
     const applied = (): void => {
       this.wantsCheckNow = false
+      // Only from now on can a passed check lift the bar. Earlier ones may be old checks that the log has replayed.
       this.bar.ownRequestApplied()
       done()
     }
@@ -186,6 +188,7 @@ export class CorruptionCheck implements StoreObserver {
       if (this.comparison === comparison) this.unreported = own
     }
 
+    // A member's ID is hexadecimal text, but a report carries it as a number.
     const member = BigInt(`0x${this.member.identity.self}`)
     this.member.submit(
       { type: 'hashReport', check: comparison.id, member, ...own },

@@ -9,8 +9,12 @@ import type { Call, Text } from './timeline.ts'
 // Records in the timeline, which is the log of events that a failed simulation prints, when a client waits for a lock,
 // acquires it, and releases or loses it. Leases and registrations end in the same two ways.
 //
-// An `Invocation` is an intercepted call, and its `proceed` runs the real method. `begin` adds the call to the
-// timeline, and `settle` records its outcome. The store's `history` knows who holds each lock.
+// An `Invocation` is an intercepted call. It has the arguments (`values`), the calling `process`, and `proceed`, which
+// runs the real method. Its `site` is what all simulated machines share: the `timeline`, and the store's `history`,
+// which knows who holds each lock.
+//
+// `begin` adds a call to the timeline. `settle(call, promise, describe)` records the promise's outcome as that of the
+// call, and passes it on. A `Text` is a string, or a function that formats one only when it is needed.
 
 /** The lock's name is the call's first argument. This adds the client's key prefix to it. */
 function lockNameOf({ self: client, values }: Invocation<Client>): string {

@@ -7,9 +7,10 @@ import { ignoredOutcome, startWatchingNode } from '../../fixtures/leases/watchin
 // `leaseRegrant`. A new leader claims the leases for its term with a `leaseLead`.
 //
 // Method: one backup (follower) whose leader does nothing. `runUntil` advances a fake clock in milliseconds, and ticks
-// the lessor every 500. So a lease of 5 seconds expires at 6000.
+// the lessor every 500. So a lease of 5 seconds expires at 6000. `propose` only submits an operation. The next
+// `runUntil` applies it, even if no time passes. `grant` does both, for lease 1.
 
-test('a renewal that this member did not know of yet counts', async () => {
+test('a renewal that is still in flight when the lease becomes overdue saves the lease', async () => {
   const node = startWatchingNode()
   node.propose({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 })
   await node.runUntil(0)
@@ -20,6 +21,7 @@ test('a renewal that this member did not know of yet counts', async () => {
   node.propose({ type: 'leaseRegrant', id: 1n })
   await node.runUntil(6000)
 
+  // The renewal is first in the log, so the expiry has no effect, and the lease lasts for another 6 seconds.
   await node.runUntil(11_900)
   expect(node.leaseCount()).toBe(1)
 
@@ -34,6 +36,7 @@ test('leases are renewed although a faulty member has claimed them for a far lat
   await node.runUntil(0)
   await node.runUntil(3500)
 
+  // `leaseRenew` renews the lease, and `leaseAsk` only queries it. Both respond with the seconds that remain.
   const responses: number[] = []
   node.lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
   await node.runUntil(4500)

@@ -20,8 +20,14 @@ import type { EnvironmentOf, MessageOf, Output, Participant, StateOf, System } f
 // - An _envelope_ is the ID of a message with its sender and recipient.
 // - Any event at a node other than the delivery of an envelope is a _local event_, and has an ID too. Examples are a
 //   timeout and a crash.
+//
+// To _intern_ a value is to give it such an ID, which equal values share. A table of IDs, such as an `Interner`, has
+// two methods: `number(value)` returns the ID, and `value(id)` returns the value.
 
-/** The messages that can no longer affect a node after a transition, as a sparse bit set of envelope IDs. */
+/**
+ * The messages that can no longer affect a node after a transition. They form a bit set with one bit for each envelope,
+ * which is divided into words.
+ */
 export interface NewlyIrrelevant {
   /** How many envelopes were known when the set was computed. It is out of date once there are more. */
   readonly examined: number
@@ -39,7 +45,7 @@ export interface Transition {
   readonly outputs: number
   /** Whether the event had no effect: the node is unchanged, and has neither sent nor output anything. */
   readonly idle: boolean
-  /** Whether the node's next state is beyond `Bounds.within`, so that the search must skip the transition. */
+  /** Whether the user's predicate `bounds.within` rejects the node's next state, so that the search must skip it. */
   readonly beyond: boolean
   /** A cache that belongs to `IrrelevantEnvelopes`, which fills it on first use. */
   newlyIrrelevant: NewlyIrrelevant | undefined
@@ -55,6 +61,7 @@ export interface LocalEvent<Message> extends LimitedEvent<Message> {
 export interface PossibleEvent {
   /** The local event's ID. */
   readonly number: number
+  /** Limits how often such an event may happen in a run, as in "at most 2 crashes". Undefined if there is no limit. */
   readonly counter: Counter | undefined
   /** Whether the event ends the node's process. */
   readonly isCrash: boolean
@@ -79,10 +86,15 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   lookups = 0
   /** Whether any transition so far has left a node failed. */
   anyFailed = false
+  /** Has a `Counter` for each kind of event that the user's bounds limit. */
   readonly budget: Budget
-  /** For symmetry reduction, every permutation of the node names except the identity. Otherwise empty. */
+  /**
+   * With symmetry reduction, states that differ only in the names of the nodes count as one. This then lists every
+   * permutation of the names except the identity. Otherwise it is empty.
+   */
   readonly renamings: readonly Names[]
   private readonly system: System<P, Env, History>
+  /** Runs the protocol's real handlers on a node's image. */
   private readonly runners: NodeRunners<P, Env, History>
   private readonly components = new Interner<NodeInState<P>>()
   /** Lets equal parts of different images share their memory. */
@@ -136,7 +148,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.component(slot, this.runners.neverStarted(slot))
   }
 
-  /** Returns the node as properties see it. */
+  /** Returns the node in the form that the checked properties, such as invariants, get as their argument. */
   view(component: number): SituationNode<StateOf<P>> {
     return (this.views[component] ??= this.createView(component))
   }
@@ -187,7 +199,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.localEventIds.value(id)
   }
 
-  /** Returns the local event IDs of a node's timeouts, including those that `Bounds.fires` excludes. */
+  /** Returns the local event IDs of a node's timeouts, even those that the user's `bounds.fires` excludes. */
   timeouts(component: number): number[] {
     const { slot, image } = this.components.value(component)
     if (image.phase !== 'up') return []

@@ -45,7 +45,8 @@ test.each([
 
     const rounds = Array.from({ length: 2000 }, () => selfishRound({ share, followed }, stream))
 
-    // The revenue is a ratio of two means, so its margin comes from each round's deviation from that ratio.
+    // Rounds differ in length, so the revenue is a ratio of two means, and has no margin of its own. To get one, take
+    // how far the miner's blocks in each round are from the expected `revenue * all`, relative to an average round.
     const blocksPerRound = mean(rounds.map(({ all }) => all)).average
     const revenue = mean(rounds.map(({ own }) => own)).average / blocksPerRound
     const { margin } = mean(rounds.map(({ own, all }) => (own - revenue * all) / blocksPerRound))
@@ -76,6 +77,7 @@ test('the chain grows by 1/(1 + blocks per delay) with many miners, and faster w
       return heights.next().value
     }
 
+    // Each sample is the height that the chain gains while 100 blocks are found.
     const fractions: number[] = []
     let previous = heightAfterNextSample()
     for (let sample = 0; sample < 40; sample++) {

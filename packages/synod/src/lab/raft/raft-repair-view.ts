@@ -25,14 +25,14 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
   recovered: ({ verified }) => verified,
   // A text that identifies the entry at an index. In Raft, the entry's term is enough.
   entry: (state, index) => termAt(state, index)?.toString(),
-  // The invariants compare the last two values, each a term and an index. `latest` is the end of the member's log, and
-  // `latestDecided` is its last committed entry.
-  //
-  // Suppose that an entry is committed which is later than the end of every log at the start of a repair. Whoever was a
-  // candidate then has an outdated log, and cannot win. So the forgotten vote has become harmless.
+  // The term and index at the end of the member's log, by which voters would judge it as a candidate.
   latest: (state) => {
     const { term, index } = lastPosition(state)
     return [term, index]
   },
+  // The term and index of the member's last committed entry. The invariants compare it with `latest`, to tell when a
+  // forgotten vote has become harmless. For example, suppose that no log went beyond term 3, index 8 when a repair
+  // began, and that index 9 is committed later. Every candidate from before the repair then has an outdated log, and
+  // cannot win.
   latestDecided: (state) => [termAt(state, state.commitIndex) ?? 0, state.commitIndex],
 }

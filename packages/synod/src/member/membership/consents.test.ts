@@ -17,6 +17,8 @@ function requestRemovalThatStaysJoint() {
   const joint = { ...simpleMembership(['a', 'b', 'c', 'd']), outgoing: ['a', 'b', 'c', 'd', 'e'] }
   const status = { decided: 1, committedMembership: joint }
   const clock = { time: 0 }
+  // A stand-in for a running member, with only the fields that `Consents` reads. `patience` is the timeout of a change,
+  // and slow disks would add `extraPatience` to it.
   const core = {
     status,
     syncTimes: { extraPatience: 0 },
@@ -39,13 +41,14 @@ function requestRemovalThatStaysJoint() {
 test('a committed removal waits for the new voters as long as entries are committed', () => {
   const { consents, clock, status, answer } = requestRemovalThatStaysJoint()
 
-  // A commit extends the timeout. A member calls `respond` at the end of each tick, to answer the finished requests.
+  // A whole timeout passes, but an entry is committed, which extends it. A member calls `respond` at the end of each
+  // tick, to answer the requests that have finished or timed out.
   clock.time += timeout
   status.decided++
   consents.respond()
   expect(answer).not.toHaveBeenCalled()
 
-  // Without one, the request times out.
+  // Another timeout passes without a commit, so the request times out.
   clock.time += timeout
   consents.respond()
   expect(answer.mock.calls).toMatchObject([[{ name: 'Unknown', message: expect.stringContaining('is committed') }]])

@@ -9,6 +9,9 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //
 // A "schedule" lists the producers that take turns. Stakeholders vote for producers with their `choices`. A "handover"
 // replaces the current schedule with the `next` one that they have elected.
+//
+// A producer's block also confirms earlier blocks. A block is "proposed" once a quorum of the producers has confirmed
+// it. An `Agreement` tracks this for one branch, and an `Office` adds the current and the next schedule.
 
 /**
  * Returns the next schedule of producers, or undefined if there is no change. `branch` is the state after the new
@@ -58,13 +61,18 @@ export function electedBy(
  * if the block is invalid.
  */
 export function earlierHandover(parent: Branch, next: NextSchedule, block: ProducedBlock): Office | undefined {
+  // `electedAt` is the height of the block that elected the current schedule. `term` ranks competing branches under the
+  // safe rules, and the earlier rules never change it.
   const { schedule, electedAt = 0, term = 0 } = parent
 
-  const agreement = agreementAfter(parent, block, schedule, next.height)
+  // The current producers cannot make any block proposed beyond the one that elected their successors.
+  const proposedHeightMax = next.height
+  const agreement = agreementAfter(parent, block, schedule, proposedHeightMax)
   if (agreement === undefined) return undefined
   if (!isAcknowledged(agreement, next.height, schedule)) return { ...agreement, schedule, electedAt, term, next }
 
-  // The confirmations of producers that keep their seats still count.
+  // Hand over. Each block that is not proposed yet has a list of the producers that have confirmed it. Of those, only
+  // the ones that keep their seats still count.
   const confirmations = agreement.confirmations.map((confirmers) =>
     confirmers.filter((id) => next.schedule.includes(id)),
   )
@@ -72,8 +80,8 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
 }
 
 /**
- * Whether a quorum of the producers know that the block at this height is "proposed", which means confirmed by a
- * quorum. `last` describes each producer's latest block, with the height up to which blocks were proposed in it.
+ * Whether a quorum of the producers know that the block at this height is proposed. `last[id].proposed` is the highest
+ * proposed height that the producer `id` knew of when it made its latest block.
  */
 function isAcknowledged({ last }: Agreement, height: number, producers: readonly NodeId[]): boolean {
   const informed = producers.filter((id) => (last[id]?.proposed ?? 0) >= height)

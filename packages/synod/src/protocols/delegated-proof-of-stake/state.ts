@@ -17,6 +17,7 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
  * hold. After it has signed in term 2 with proposed height 10, for example, it builds only on a branch in a later term,
  * or in term 2 with a proposed height of at least 10.
  *
+ * `SignedChainState` has the fields that all chains with signed blocks share, such as the block tree and the ledger.
  * `WithLater` declares `locked` so that it reads as a number, although a state from an older program may omit it.
  */
 export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
@@ -57,7 +58,9 @@ export function initialState(options: DelegatedProofOfStakeOptions): DelegatedPr
   return {
     ...initialChain<Block, Branch>(genesis, firstBranch(options), options.genesis.balances),
     decided: [],
+    // The blocks that are not known to be final.
     open: [],
+    // For each producer, the evidence that it has signed two blocks for one slot.
     equivocations: {},
     irreversible: genesis.id,
     choices: {},

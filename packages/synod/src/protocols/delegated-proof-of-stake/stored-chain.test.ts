@@ -5,14 +5,19 @@ import { Reader } from '../../core/index.ts'
 import { delegatedProofOfStakeCodec } from './codec.ts'
 import type { Durable } from './messages.ts'
 
-// Goal: a journal that an earlier release has written still leads to the same chain. In the options, 'abcd' stands for
-// the initial producers a, b, c and d.
+// Goal: a journal that an earlier release has written still leads to the same chain. Method: start a node on a journal
+// that the build of commit 467ed4c1 wrote. Its chain has forks, and handovers: changes of the elected producers.
 
 test('a chain that 467ed4c1 has stored, with forks and early handovers, opens at the same head', () => {
-  // The file has the journal records of one node, which the build of that commit wrote, and the state that they led to.
+  // The file has the name of a `node`, its journal `records`, and the state that they led to: the chain's `head`, the
+  // number of `decided` blocks, and the `schedule` of producers.
   const stored = JSON.parse(readFileSync(new URL('testdata/stored-chain.json', import.meta.url), 'utf8'))
+
+  // These must be the stored chain's own settings, because they determine its genesis block. Each letter is a node.
   const stakes = { a: 3, b: 2, e: 2, f: 1 }
-  const world = startProducers('abcdef', chainOptions('abcd', stakes))
+  const initialProducers = 'abcd'
+  const allNodes = 'abcdef'
+  const world = startProducers(allNodes, chainOptions(initialProducers, stakes))
 
   // Replace the node's journal with the stored one.
   world.crash(stored.node)
@@ -28,5 +33,6 @@ test('a chain that 467ed4c1 has stored, with forks and early handovers, opens at
   expect(node.chain.head).toBe(stored.head)
   expect(node.state.decided).toHaveLength(stored.decided)
   expect(headOf(node).schedule).toEqual(stored.schedule)
+  // The start has appended no record, so a downgrade remains possible.
   expect(disk, 'it writes nothing that the earlier release cannot read').toHaveLength(stored.records.length)
 })

@@ -8,8 +8,11 @@ import type { Accepted, Ballot, PlacedMembership, Repair, TellPromise } from './
 //   slot once it knows the chosen values of that slot and of all earlier ones.
 // - A _ballot_ is one member's attempt to lead. Its _ballot round_ counts the elections, like a term in Raft, and has
 //   the type `Term`. A value's _term_ is the ballot round in which it was first proposed.
-// - A _heartbeat round_ is something else: a counter that the leader puts in its requests, and that the responses echo.
-//   It shows the leader whether a response is to a request that was sent after some event.
+// - A _promise_ is a member's response in phase 1. The member will accept nothing from a lower ballot, and reports the
+//   values that it has accepted so far. A _large_ promise has so many of those that it takes long to send.
+// - A _heartbeat round_ is unrelated to ballots. It is a counter that the leader puts in its requests, and that the
+//   responses echo. It shows the leader whether a response is to a request that was sent after some event.
+// - A member whose disk has lost records needs a _repair_, in which it recovers its promise and values from its peers.
 // - The _host_ is the program that runs this protocol, and applies the decided values.
 
 /**
@@ -53,7 +56,10 @@ export interface Progress {
    * more until the member has accepted that slot.
    */
   resentBefore?: Index
-  /** The latest heartbeat round whose heartbeat may have overtaken values that were still queued for the member. */
+  /**
+   * The latest heartbeat round that began while values were still queued for the member. Such a heartbeat can arrive
+   * before those values, so a response to it does not show that they were lost.
+   */
   overtakingRound?: number
   /** Set for a removed member until it learns of its removal, or for a limited number of election timeouts. */
   removedPeer: RemovedPeer | undefined
@@ -154,7 +160,8 @@ export interface MultiPaxosState {
   /** The ballot round and first slot of the last large promise that was sent, to recognize a repeated request. */
   largePromise?: { readonly round: Term; readonly first: Index }
   /**
-   * The last ballot round in which this process has promised. Unlike `promised`, a repair never copies it from a peer.
+   * The last ballot round in which this member has promised since it started. `promised` does not prove such a promise,
+   * because a repair may have copied that field from a peer.
    */
   promisedRound?: Term
   /** After a start with lost records: each peer's report of what it has promised and accepted. */

@@ -13,7 +13,7 @@ import {
 import { raftCodec } from './codec.ts'
 
 // Raft's codec reads back what it wrote, and rejects anything else as `Malformed`. fast-check generates the messages
-// and records. An encoding has two parts: `payload` has the bytes of commands, and `control` everything else.
+// and records. `input.done()` throws unless the whole input was read.
 
 /** The encoder has two outputs: `payload` has the bytes of commands, and `control` everything else. */
 function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: Uint8Array } {
@@ -139,6 +139,8 @@ describe('invalid bytes throw Malformed, and no other error', () => {
   })
 })
 
+// The codec also tells the transport how to send a message. A `bulk` message may be large, so `urgent` ones can overtake
+// it. An attachment is a snapshot that is transferred along with the message.
 test('only appends with entries are bulk messages, and only snapshot offers have an attachment', () => {
   fc.assert(
     fc.property(anyMessage, (sent) => {

@@ -17,17 +17,25 @@ import { ServingGate } from './serving-gate.ts'
 import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Tally } from './tally.ts'
 
 interface ComparisonParts {
+  /** Code that gives the member work runs inside `member.enter`. An `alarm` runs its function later. */
   readonly member: Pick<
     LocalMember,
     'self' | 'status' | 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'enter' | 'submit'
   >
+  /** `machine.state.commands` counts the applied commands, and `machine.state.schedule.reports` has the reports. */
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests' | 'hasSaved' | 'requestSnapshot'>
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'awaitsVerdict' | 'discardReports'>
+  /**
+   * Keeps two facts on disk: whether the state is an unconfirmed copy (`isCopy`), and whether the member must serve no
+   * calls because it is disputed or being repaired (`doubt`).
+   */
   readonly quarantine: Quarantine
   readonly reporter: Reporter
   readonly catchUp: Pick<CatchUp, 'isComplete'>
   readonly hints: Pick<Hints, 'text'>
+  /** The stage of the replica's life, such as `comparing` or `serving`. This is not the state that is compared. */
   readonly state: ReplicaState
+  /** The replica's events. Emitting `progressed` makes the replica review whether it can serve calls. */
   readonly signals: Signals
   readonly faultModel: FaultModel
   readonly log: Logger
@@ -64,6 +72,7 @@ export class Comparison {
   sharedAt: number | undefined
   private readonly parts: ComparisonParts
   private readonly reports: LoggedReports
+  /** Asks for comparisons, with a pause before each, until the current state is marked as _settled_. */
   private readonly requests: ComparisonRequests
   private readonly divergedHalt: DivergedHalt
   private readonly gate: ServingGate
@@ -91,6 +100,7 @@ export class Comparison {
       signals.ticked.on(() => this.noteAdoptedSnapshot())
       signals.replaced.on(() => this.onSnapshotInstalled())
     })
+    // A command has had another outcome here than before a restart, or than on the majority.
     signals.contradicted.on(({ message, isSaved }) => this.divergedHalt.haltForWrongOutcome(message, isSaved))
     signals.statusChanged.on(this.judgeAlarm.soon)
     signals.progressed.on(() => this.requests.checkSoon())
@@ -101,8 +111,10 @@ export class Comparison {
       this.requests.restartPause()
       this.judge()
     })
+    // Only a comparison after this index can open the gate, so that old ones in a replayed log do not count.
     reporter.caughtUp.on((index) => this.gate.caughtUp(index))
-    // Even if this member needs no further comparison, two peers that differ may wait for its report.
+    // This member's report may not have reached the log. Ask again, even if this member needs no further comparison,
+    // because two peers that differ may wait for its report.
     reporter.lost.on(() => {
       this.requests.markUnsettled()
       this.requests.checkSoon()
@@ -205,6 +217,7 @@ export class Comparison {
     const difference = findDifference(reports, self, own, voters)
     const tally = own && tallyOf(reports, self, own, voters)
 
+    // A member that differs must halt, but its peers may still need it for a moment, for example to get its report.
     if (difference !== undefined) {
       if (!this.divergedHalt.mustWait(difference, tally))
         return member.enter(() => this.divergedHalt.haltForDifference(difference, tally, this.gate.isUnproven))
@@ -212,6 +225,7 @@ export class Comparison {
     }
 
     if (own !== undefined && tally !== undefined) member.enter(() => this.actOnTally(own, tally))
+    // Under PBFT, a faulty member can prevent a confirmation, so the gate also opens after a timeout.
     this.gate.openIfByzantineWaitIsOver()
   }
 

@@ -27,10 +27,11 @@ export class NumberedCommand implements SentCommand {
   readonly proposal: Proposal
   readonly session: number
   readonly sequence: number
+  /** Flags that the log records with the command, such as whether it may contain values beyond JSON. */
   readonly rules: CommandRules
   /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
   execution: Execution | undefined
-  /** The size of its operation. */
+  /** Its approximate size as it was sent. */
   bytes = 0
   /** The failure of an earlier attempt whose outcome is unknown. If this is set, that attempt may still be applied. */
   unknown: Unknown | undefined
@@ -48,14 +49,17 @@ export class NumberedCommand implements SentCommand {
     this.sequence = session.lastSequence
   }
 
+  /** Lets the member see whether anybody still waits for the result. */
   get caller(): Caller {
     return this.proposal
   }
 
+  /** The deadline, after which the command is not sent again. */
   get until(): number {
     return this.proposal.until
   }
 
+  /** The encoded command as the caller passed it, before a schema filled in defaults or converted values. */
   get unvalidated(): string | undefined {
     return this.proposal.unvalidated
   }
@@ -65,7 +69,10 @@ export class NumberedCommand implements SentCommand {
    * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.
    */
   get mayBeApplied(): boolean {
-    return this.unknown !== undefined || this.execution?.isQueued(this) !== true
+    if (this.unknown !== undefined) return true
+
+    const isStillOnThisMember = this.execution?.isQueued(this) === true
+    return !isStillOnThisMember
   }
 
   applied(outcome: Outcome | undefined): void {

@@ -14,10 +14,14 @@ import { readKeys } from '../signing.ts'
 
 /** The options, with their addresses, keys and certificates parsed. */
 export interface ParsedOptions extends Addresses {
+  /** Where the member listens for clients, and the URL that it publishes. Undefined if it serves none. */
   readonly clients: ReturnType<typeof checkClients> | undefined
   readonly log: Logger
+  /** The keys with which PBFT members sign and verify their messages. Undefined with any other engine. */
   readonly keys: SigningKeys | undefined
+  /** This member's TLS certificate, private key and CA. Undefined without TLS. */
   readonly credentials: OwnCredentials | undefined
+  /** The settings for connections to peers, which are derived from `credentials`. */
   readonly tls: PeerTls | undefined
 }
 

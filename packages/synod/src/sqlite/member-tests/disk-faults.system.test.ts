@@ -38,8 +38,12 @@ function damage(path: string): void {
   writeFileSync(path, bytes)
 }
 
-/** Starts a single member, and damages its database once the start has verified that. */
+/**
+ * Returns a running single member whose database is damaged. A start verifies the database, so the damage is done only
+ * after the member has started and served a read.
+ */
 async function startDamaged({ root, start }: Cluster, more: Partial<Options> = {}): Promise<Member> {
+  // A first run puts the marker into the database file.
   const first = await start('a', 'a')
   await insert(first, [marker, ...range(0, 20)])
   await first.close()
@@ -49,7 +53,7 @@ async function startDamaged({ root, start }: Cluster, more: Partial<Options> = {
   return member
 }
 
-test('a damaged member writes no backup, stops, and stays out', async () => {
+test('a damaged member writes no backup, stops, and refuses to start again', async () => {
   const cluster = await prepareCluster()
   const { root } = cluster
   const member = await startDamaged(cluster)
@@ -60,6 +64,7 @@ test('a damaged member writes no backup, stops, and stays out', async () => {
 
   await expect(cluster.start('a', 'a')).rejects.toMatchObject({ code: 'corrupt' })
   await expect(backupFromDirectory({ data: join(root, 'a'), machine }, file)).rejects.toThrow('damaged')
+  // Neither attempt has left a backup file beside the member's directory.
   expect(readdirSync(root)).toEqual(['a'])
 })
 
@@ -69,6 +74,7 @@ test('a damaged member stops instead of giving a peer a copy', async () => {
   const withoutScan = withFileOperations(() => ({ verify: () => undefined }))
   const member = await startDamaged(cluster, { machine: withoutScan })
 
+  // The new member b needs a snapshot, which is a copy of the damaged database.
   await member.addMember('b', cluster.addressOf('b'), { votes: false })
   await cluster.start('b', 'ab', { join: true })
 

@@ -2,8 +2,9 @@ import { expect, test } from 'vitest'
 import { errors, putOf, rangeOf, sortOrders, sortTargets, Store } from '../index.ts'
 import type { KeyValue, RangeRequest } from '../index.ts'
 
-// Goal: a sorted or filtered range uses memory only for its result. Method: more keys than one sort batch, with many
-// ties.
+// Goal: a sorted or filtered range is correct, although it holds little more than its result in memory. For that, the
+// store collects candidates in batches of at least 256, and sorts after each batch. Method: enough keys for several
+// batches, with many ties.
 
 // The store has the 2,000 keys '1000' to '2999', written in a scrambled order. Half of them are put twice, and there
 // are only 11 different values.
@@ -39,6 +40,7 @@ test.each<[keyof typeof sortTargets, (kv: KeyValue) => number]>([
 })
 
 test('values that differ only late, or only in length, sort bytewise', () => {
+  // The sort first compares a number made of a value's first six bytes, which is the same for the first five values.
   const values = [[], [0], [0, 0], [0, 0, 0, 0, 0, 0, 0], [0, 0, 0, 0, 0, 0, 1], [0, 0, 0, 0, 0, 1], [255]]
   const other = new Store()
   // The keys are in the opposite order to the values.

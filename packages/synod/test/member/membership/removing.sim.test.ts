@@ -10,7 +10,8 @@ import { startWithFiveWrites } from '../../fixtures/member/membership-changes.ts
 describe('a member that is removed', () => {
   it('learns of its removal, halts, and reports it on every later start', () => {
     const cluster = startWithFiveWrites()
-    // Wait until the members have published their contacts. Without one, a removed member loses its link at once.
+    // Wait until each member has published its metadata in the membership. Otherwise the peers would disconnect the
+    // removed member at once, and it could not receive its removal through the log.
     cluster.run(500)
     const [victim = 'b', other = 'c'] = cluster.followers()
 
@@ -21,6 +22,7 @@ describe('a member that is removed', () => {
 
     // It found the removal in its own log.
     expect(cluster.node(victim).halted?.message).not.toContain('reported by member')
+    // No member has logged a failure to publish its metadata.
     expect(cluster.logs.filter((line) => line.includes('cannot publish'))).toEqual([])
 
     cluster.kill(victim)

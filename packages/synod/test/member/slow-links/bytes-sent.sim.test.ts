@@ -3,7 +3,8 @@ import type { EngineName } from '../../../src/assembly/names/index.ts'
 import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/slow-links.ts'
 
 // A value crosses each link only once, even if its acknowledgement is very late. `bytesSent['a>b']` counts the bytes
-// from a to b.
+// from a to b. The tests divide that by the total size of the values. The result would be 2 if each value were sent
+// twice. It is always a little above 1, because of headers and heartbeats.
 //
 // Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
 // returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `agree()` runs until
@@ -24,10 +25,12 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 
     const copiesOnBusiestLink = Math.max(...Object.values(bytesSent)) / (30 * 100_000)
     expect(copiesOnBusiestLink).toBeLessThan(1.15)
+    // The busy links have not caused an election.
     expect(cluster.present('a').status.term).toBe(term)
   })
 
   test('a follower behind a narrow link is sent each value once, while the others go ahead', () => {
+    // The last member is the distant one. A PBFT cluster has four members, and the others have three.
     const far = engine === 'pbft' ? 'd' : 'c'
     const { cluster, timeWrites, bytesSent } = startLedByA(engine, { linksTo: { [far]: slowestLink } })
 
@@ -55,6 +58,8 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     const { cluster, timeWrites, bytesSent } = startLedByA(engine, { links: { roundTrip: 60, megabits: 1 } })
     for (const id of ['b', 'c']) cluster.node(id).disk.faults.syncTime = 700
 
+    // At 1 Mbit/s, each value occupies the link for 560 ms, so heartbeats overtake the one that is still queued. Their
+    // responses do not acknowledge it, which the leader must not take for a loss.
     const latencies = timeWrites(['a'], { bytes: 70_000, count: 2, interval: 1 })
     expect(latencies).not.toContain(Infinity)
     const copiesSent = (bytesSent['a>b'] ?? 0) / (2 * 70_000)

@@ -8,6 +8,10 @@ import type { SuspectingLook } from '../parts/suspicions.ts'
 
 // Turns the state of a member of Chandra and Toueg's rotating coordinator protocol into its _look_: what the
 // playground's picture draws for that member.
+//
+// The members take turns as the coordinator of a round. Each member sends its _estimate_, the value that it currently
+// favors, to the coordinator, which proposes one of them. A member then adopts and acknowledges that proposal, unless
+// its failure detector _suspects_ the coordinator of having crashed.
 
 /** A member's visible state. */
 export interface ChandraTouegLook extends SuspectingLook {
@@ -42,8 +46,8 @@ export function lookOf(
     // The short text beside the status.
     number: isActive && proposal === '' ? `round ${round}` : '',
 
-    // The member's row in the table, from its first column on. `cell` takes a text, whether to draw it as final, and a
-    // small note.
+    // The member's row in the table, from its first column on. `cell` takes a text, whether to draw it as final
+    // (`isFirm`), and a small note.
     cells: [
       cell(estimate, isEstimateOnDisk, timestamp === 0 ? '' : String(timestamp)),
       cell(suspected.join(', '), /* isFirm */ false),
@@ -70,7 +74,7 @@ export function lookOf(
     // What the member tells its client.
     tells: decided,
 
-    // The fields from which `narrate` works out what has happened.
+    // The playground's narration compares these fields with the previous look, to work out what has happened.
     round,
     suspected,
     proposal: isActive ? proposal : '',
@@ -78,7 +82,10 @@ export function lookOf(
   }
 }
 
-/** The style and text of a member. `proposal` is empty unless it coordinates this round and has proposed a value. */
+/**
+ * The status of a member. Its `role` only selects one of the drawing styles that all protocols share. `proposal` is
+ * empty unless the member coordinates this round and has proposed a value.
+ */
 function statusOf({ round, decided }: ChandraTouegState, proposal: string): Pick<Look, 'role' | 'words'> {
   if (decided !== undefined) return { role: 'follows', words: `decided ${valueText(decided)}` }
   if (round === 0) return { role: 'follows', words: 'undecided' }

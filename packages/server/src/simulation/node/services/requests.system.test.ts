@@ -10,6 +10,7 @@ import { simulateCluster } from '../../simulate-cluster.ts'
 // The fault `lost-response` resets a connection just before it delivers the response to a write, such as a POST.
 test('a lost response hits the write, and not a request that is answered sooner', async () => {
   await simulateCluster(noClusterNoFaults, async (world) => {
+    // The server delays its response to a POST, so that the response to the GET is the first to arrive.
     await world.process('api', async () =>
       http
         .createServer(({ method }, response) => setTimeout(() => response.end(), method === 'POST' ? 2000 : 0))
@@ -29,7 +30,9 @@ test('a lost response hits the write, and not a request that is answered sooner'
 test('the timeline shows the status of an unfinished response, and output through a saved function', async () => {
   const stdout = 1
   const timeline = await timelineOf(async (world) => {
-    await world.process('web', async () => plainServer().listen(80, () => savedFs.writeSync(stdout, 'ready')))
+    // `savedFs` has copies of the functions of `node:fs` from before the simulation began, as a library may keep them.
+    const printReady = (): number => savedFs.writeSync(stdout, 'ready')
+    await world.process('web', async () => plainServer().listen(80, printReady))
     // This path sends the headers, and never finishes the body.
     await fetch('http://web/stall')
   })

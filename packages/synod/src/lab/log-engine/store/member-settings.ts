@@ -33,12 +33,15 @@ export function memberSettings({
   return {
     ...memberTimeouts(electionTimeoutMin),
     segmentBytes,
+    // How long a member waits for the leader's response before it sends a request again.
     retry: scaled(retry),
+    // Operations are batched into commands of about `commandBytes`. `patience` is an operation's timeout.
     proposals: { ...proposals, commandBytes: 1024, patience: scaled(proposals.patience) },
     snapshots: {
       ...snapshots,
       entries,
       keepEntries,
+      // The counterparts of `entries` and `keepEntries` in bytes.
       bytes: 64 * 1024,
       keepBytes: 32 * 1024,
       chunkBytes,

@@ -4,7 +4,8 @@ import { present, simpleMembership } from '../../../core/index.ts'
 import { electorateAt, membershipAt } from '../configuration.ts'
 
 // A membership that is chosen in slot i governs the slots from i + α on. While both sets of voters matter, a membership
-// has the new ones in `voters` and the old ones in `outgoing`.
+// has the new ones in `voters` and the old ones in `outgoing`. `electorateAt` returns the voters of a slot, and
+// `membershipAt` the membership that a snapshot at that slot stores.
 //
 // `OneMember` is member a, and the test plays its peers. `campaign()` and `promise(from)` make it the leader, with a
 // no-op in slot 1. `accepted(from, slots)` delivers a peer's response, and `settle()` the leader's own.
@@ -83,11 +84,12 @@ describe('pitfall C9: a change takes effect α slots later', () => {
 
     expect(member.paxos.change([{ type: 'remove', id: 'b' }])).toEqual({ index: 2 })
 
+    // The removal in slot 2 needs b's own acceptance, so the leader's is not enough.
     member.settle()
     expect(member.state.decided).toBe(1)
 
+    // The removal governs the slots from 2 + α = 6 on. The leader fills slots 3 to 5 with no-ops, which still need b.
     member.accepted('b', [2])
-    // Up to slot 5 b is needed; from slot 6 on a is alone.
     expect(member.state.activeMembership.membership).toMatchObject({ voters: ['a'], outgoing: ['a', 'b'] })
     expect(member.state.decided).toBe(2)
 

@@ -4,7 +4,11 @@ import { present, simpleMembership } from '../../../core/index.ts'
 
 // A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `change` returns
 // the index of the new membership. `compact(id)` takes a snapshot and drops the entries that it covers. `run(ms)` lets
-// time pass, and `deliver()` only delivers messages. Pitfalls are listed by number in verify/pitfalls.md.
+// time pass, and `deliver()` only delivers messages. `reach(condition)` runs one event at a time until the condition
+// holds. Pitfalls are listed by number in verify/pitfalls.md.
+//
+// A change of several voters has a _joint phase_, in which `voters` has the new voters and `outgoing` the old ones.
+// `learnersNext` lists those that become learners afterward, and `autoLeave` makes the leader end the phase by itself.
 
 // Goal: a snapshot has the membership that was committed at its index, and that replaces any membership in the
 // receiver's log (openraft#1808, etcd#10864). Method: take snapshots while a change is uncommitted, or in its joint
@@ -52,6 +56,7 @@ describe('pitfall E8: snapshots carry their membership', () => {
       world.change('a', { type: 'remove', id: 'c' })
       world.deliver()
 
+      // The isolated leader already uses the new membership, but cannot commit it. Its snapshot must have the old one.
       world.compact('a')
       expect(world.state('a').snapshot).toMatchObject({ index: 1, membership: simpleMembership(['a', 'b', 'c']) })
       expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b']))
@@ -65,7 +70,7 @@ describe('pitfall E8: snapshots carry their membership', () => {
     })
 
     test('that is taken in a joint phase has the whole joint membership, and the receiver continues from there', () => {
-      // The size limit allows one entry per append.
+      // The size limit allows one entry per append, so that entries are committed one at a time.
       const world = new World({ members: ['a', 'b', 'c'], raft: { maxMessageBytes: 64 } })
       world.elect('a')
       // Add two learners, at the indexes 2 and 3. e starts only later, and will need the snapshot.
@@ -79,6 +84,7 @@ describe('pitfall E8: snapshots carry their membership', () => {
 
       expect(world.change('a', { type: 'promote', id: 'd' }, { type: 'demote', id: 'b' })).toEqual({ index: 4 })
 
+      // Take the snapshot when the joint membership is committed, but the entry that ends the joint phase is not.
       world.reach(() => world.raft('a').status.decided === 4)
       world.compact('a')
       const joint = world.state('a').snapshot?.membership

@@ -9,6 +9,9 @@ import { eventIn, writeEventsQuestion } from './questions.ts'
 import { newNonce, questionOf, type Answer } from './statements.ts'
 import { agreedIn, tally } from './tally.ts'
 
+// A client of a PBFT cluster sends each request, called a _question_, to every member, and gets signed _answers_. A
+// `Link` is its connection to one member. The `Panel` holds all links, and drops the answers with a bad signature.
+
 /**
  * What one member claims the next events to be. The member's answer is a list of text fields. Each field is either an
  * event, written as `POSITION TEXT`, or a rejection, which says that the member cannot continue from the position that
@@ -98,6 +101,7 @@ export class VouchedEvents {
 
   private askOne(link: Link): void {
     const after = this.position
+    // The random nonce keeps a faulty member from guessing the question, and collecting answers to it in advance.
     const question = questionOf('events', writeEventsQuestion(newNonce(), after))
 
     // On a closed link, the question fails before `panel.ask` returns. It must then not be recorded as in flight.
