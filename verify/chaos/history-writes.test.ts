@@ -2,9 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { changedAt, Recorder, twoPuts, unknown, write } from './history-recorder.ts'
 import { check } from './history.ts'
 
-// The checker of the chaos runs reports lost, repeated and misplaced writes. Each test plants one defect, and compares
-// the names of the violated rules. `twoPuts` writes a at revision 2 and b at 3. After that, `apply` changes the store
-// without a client's operation, and `record` adds an operation without changing the store.
+// The checker of the chaos runs compares the clients' `operations` with the store's `history` of revisions, and reports
+// lost, repeated and misplaced writes. Each test plants one defect, and looks at the names of the violated `rules()`.
+//
+// - `twoPuts()` begins a correct run, which writes a at revision 2 and b at 3. `put` adds another correct write.
+// - `apply(changes)` changes the store without a client's operation. An undefined value deletes the key.
+// - `record(request, outcome)` adds an operation, after all earlier ones, without changing the store. The outcome
+//   `changedAt(3)` acknowledges it at revision 3. With `unknown`, it may or may not have been applied.
 
 describe('a lost write is reported if', () => {
   test('an acknowledged write is missing', () => {
@@ -23,6 +27,7 @@ describe('a lost write is reported if', () => {
 
   test('an acknowledged write is not at the revision in its response', () => {
     const run = twoPuts()
+    // The write is at revision 4, but its response says 5. Revision 5 exists too, and belongs to another write.
     run.apply([{ key: 'a', value: 'moved' }])
     run.record(write([{ key: 'a', value: 'moved' }]), changedAt(5))
     run.apply([{ key: 'c', value: 'between' }])
@@ -52,12 +57,14 @@ describe('a repeated or misplaced change is reported if', () => {
     run.put('a', '3')
     run.apply([{ key: 'a', value: undefined }])
 
+    // One request can explain only one of the two deletions.
     expect(run.rules()).toEqual(['every change was requested'])
   })
 
   test('two writes are acknowledged at the same revision', () => {
     const run = twoPuts()
-    // It begins at the same time as the second put, so that the order in real time is not violated.
+    // The two puts ran at the times 0 to 1 and 2 to 3. This write begins with the second, so that the order in real
+    // time is not violated.
     run.record(write([{ key: 'b', value: '2' }]), changedAt(3), { invoked: 2 })
 
     expect(run.rules()).toContain('a revision belongs to one write')
@@ -74,6 +81,7 @@ describe('a repeated or misplaced change is reported if', () => {
   })
 
   test('an unknown write is ordered before a write that completed before it began', () => {
+    // The store has the change of a first, although its request began only after the put of b had completed.
     const run = new Recorder()
     run.apply([{ key: 'a', value: 'early' }])
     run.put('b', '2')
@@ -88,6 +96,8 @@ describe('a repeated or misplaced change is reported if', () => {
     run.put('b', '3')
     run.record({ type: 'delete', key: 'a' }, unknown)
 
+    // The request began too late to explain the deletion. Unlike a put, a deletion has no unique value that would tie
+    // it to that request, so it is reported as unrequested.
     expect(run.rules()).toEqual(['every change was requested'])
   })
 })

@@ -2,9 +2,15 @@ import { describe, expect, test } from 'vitest'
 import { ofChangedFiles, ofNames } from './mutant-selection.ts'
 import { mutant } from './sample-mutant.ts'
 
-// `npm run mutants` selects the planted bugs to try by name, by the file that lists them, or by changed files.
+// A mutant is a planted bug. `npm run mutants` selects the ones to try by name, by the file that lists them, or by
+// changed files. `mutant(name, module?, test?)` makes one up, with three paths:
+//
+// - `module` is the source file with the bug, by default core/quorum.ts.
+// - `test` is the test file that must catch the bug.
+// - `file` is the list in verify/mutants that has the mutant's entry. It is named after the module's folder or package.
 
 describe('the selection', () => {
+  // These are listed in core.txt, server.txt, store.txt, raft.txt and member.txt, in that order.
   const quorum = mutant('b6-quorum')
   const lessor = mutant('g5-lease', 'packages/server/src/etcd/lessor.ts')
   const store = mutant('g7-store', 'packages/synod/src/store/store.ts')
@@ -26,6 +32,7 @@ describe('the selection', () => {
   })
 
   test('takes a file by its name or its path, and then ignores the names of mutants', () => {
+    // The word "store" means store.txt, so it must not select this mutant of core.txt.
     const elsewhere = mutant('store-is-in-my-name')
     expect(ofNames([...all, elsewhere], ['store'])).toEqual([store])
     expect(ofNames(all, ['verify/mutants/raft.txt', 'server'])).toEqual([raft, lessor])
@@ -39,7 +46,7 @@ describe('the selection', () => {
     expect(ofChangedFiles(all, ['README.md', file])).toEqual(selected)
   })
 
-  test('takes no mutant for a change to another file of the same module', () => {
+  test('takes no mutant for a change to another file in the same part of the library', () => {
     expect(ofChangedFiles(all, ['packages/synod/src/store/leases/leases.ts'])).toEqual([])
   })
 })

@@ -60,8 +60,20 @@ import * as maintenance from './maintenance/maintenance-service.ts'
 //
 // A stream's row has `checkedBy` instead: either the 'route' or the 'handler' checks the permissions of each request.
 //
-// The other columns are optional. They say how a call is limited, timed and logged, and whether the web console may
-// make it. rpc-row.ts explains each one.
+// The other columns are optional. rpc-row.ts has the details, and the reasons for them.
+//
+//   isSheddable      an overloaded member refuses the call
+//   skipsRateLimit   rate limits do not apply to the call
+//   tooManyError     the error for a request with too many elements
+//   timed            whether 'all' calls or a 'sample' are timed for the "slow request" warning
+//   hasRange         the request may name a range of keys
+//   waitsForClients  the call waits for other clients, so its duration is not counted as latency
+//   result           picks the call's result for the audit log, from field 2 of the response
+//   skipsAudit       the call is left out of the audit log
+//   carries          the stream's 'watches' or 'renewals' are logged individually, instead of the stream as a whole
+//   isLogin          the request itself names the user
+//   reportsRepair    the call is served even while the member repairs its data
+//   console          the lowest `--console` mode in which the web console may make the call
 
 /** The service in a gRPC path: 'etcdserverpb.KV' for '/etcdserverpb.KV/Put'. */
 type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : never

@@ -17,7 +17,10 @@ const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
 const initialMembers = ['a', 'liar']
 const withNewMember = ['a', 'liar', 'new']
 
-/** The settings of the member `name`, whose `--initial-cluster` lists `names`. The IDs depend on the `token`. */
+/**
+ * The settings of the member `name`, whose `--initial-cluster` lists `names`. `identify` derives each member's ID, the
+ * field `node`, from its URL and the cluster's `token`.
+ */
 function settingsOf(name: string, names: readonly string[], token = 'first') {
   const cluster = identify(
     names.map((memberName) => ({ name: memberName, peerUrl: url(memberName) })),
@@ -47,6 +50,8 @@ test('a joining member identifies an initial member by its original key, whateve
 
 test('a joining member recognizes its own ID by its key', () => {
   const noTls = undefined
+  // `discovery` is how a joining member finds its cluster, and its own entry there. The ID of an added PBFT member is
+  // derived from the text of its public key.
   const discovery = discoveryOf({ ...settingsOf('new', withNewMember), engine: 'pbft' }, noTls)
   const idOf = (name: string): string => memberWithKey(signerText(keyOf(name)))
 
@@ -58,8 +63,10 @@ test('a moved member refuses the directory of a member with another key', () => 
   // The data directory belongs to member a. A member has "moved" if its settings list other members or addresses than
   // at its first start. The settings below do, because they add a third member.
   const identityOfA = initialMemberIdentity(settingsOf('a', initialMembers))
+  /** The error, if any, when a member with the key of `name` starts on that directory. */
   const errorWithKeyOf = (name: string): string | undefined => {
     const moved = settingsOf(name, withNewMember)
+    // The paths are placeholders: no file is read.
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
     return wrongKey({ ...moved, signing, directory: 'data' }, identityOfA, identityOfA.membership)?.message
   }

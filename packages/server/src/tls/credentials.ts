@@ -24,7 +24,7 @@ export class Credentials {
    * files are read from disk synchronously.
    */
   private readonly parseFiles: (readFile: ReadFile | undefined) => Material
-  /** The checked contents of the files that are in use. */
+  /** The parsed and checked contents of the files in use: the certificate, its key, the CAs and any revocations. */
   private material: Material
   private readonly listeners = new Set<() => void>()
   /** Detects changes to the files by their metadata (`FileStates`), and logs reloads that fail. */
@@ -33,7 +33,7 @@ export class Credentials {
 
   /**
    * Reads the files, and throws a `CommandError` that names the flag and the file if they cannot be used. The
-   * certificate must be valid for `purposes`, and pass `checkCertificate`.
+   * certificate must be valid for `purposes` (TLS server, client or both), and pass `checkCertificate`.
    *
    * `isRestart` says that the member has run before. A certificate that has expired or is not valid yet is then only
    * logged: had the member kept running, it would still be using that certificate, and the quorum may depend on it.
@@ -90,6 +90,7 @@ export class Credentials {
    * approaching expiry. It reads the files without blocking the main thread.
    */
   async check(isForced: boolean = false): Promise<void> {
+    // The result is the files' current metadata if they are to be reloaded, and otherwise undefined.
     const states = await this.files.check(isForced)
     if (states !== undefined) this.switchIfUsable(states, await readFiles(this.settings))
     this.expiryWarnings.warnIfDue(this.material)
@@ -126,8 +127,8 @@ export class Credentials {
   /** Warns if all users of the machine have access to the key file. */
   private warnIfKeyIsExposed({ stats }: FileStates): void {
     // `stats` is in the order of `filesOf`, which puts the key first. A file that could not be examined has a string.
-    const [key] = stats
-    const isKeyOpenToAll = typeof key === 'object' && isOpenToAll(key)
+    const [keyStats] = stats
+    const isKeyOpenToAll = typeof keyStats === 'object' && isOpenToAll(keyStats)
     const { flag, path } = this.settings.key
     if (isKeyOpenToAll) this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
   }

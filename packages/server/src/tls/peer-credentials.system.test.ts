@@ -37,6 +37,7 @@ describe('a member whose own certificate', () => {
   })
 
   test('has neither a member name nor the host of its peer URL cannot start', () => {
+    // `authority` is the test's CA. The peer URL has the host 127.0.0.1, and not localhost.
     const config = peerConfig(writeTlsFiles({ pair: authority.issue({ hosts: ['localhost'] }) }))
 
     expect(() => openCredentials(config, silent)).toThrow('does not name 127.0.0.1')
@@ -51,6 +52,7 @@ describe('a member whose own certificate', () => {
     credentials.close()
     expect(credentials.peers?.identifiesByHost).toBe(false)
 
+    // Replace the files with a certificate that has no member name. `reload` still works after `close`.
     writePair(files.directory, 'a', authority.issue())
     credentials.reload()
     expect(errors).toEqual([expect.stringContaining('names no member')])

@@ -8,6 +8,7 @@ import { startedNode } from '../fixtures/started-node.ts'
 // for a write, and "rejected" for a read. Method: a replica that never responds. The deadline is sent as plain metadata
 // (`50m` is 50 milliseconds), so that the server ends the call and not the client.
 
+// `encode` takes a request in its JSON form, in which a key is Base64.
 test.each([
   { path: '/etcdserverpb.KV/Put', message: encode('PutRequest', { key: btoa('a') }), outcome: 'unknown' },
   { path: '/etcdserverpb.KV/Range', message: encode('RangeRequest', { key: btoa('a') }), outcome: 'rejected' },

@@ -35,6 +35,7 @@ export interface Responds {
 export interface ParticipantObserver<P, Durable> {
   /** Called just before the protocol starts, with the records that were read from the journal. */
   begin?(protocol: P, read: readonly Durable[]): void
+  /** Called when the protocol writes a record to the journal. The record is not durable yet. */
   persisted?(record: Durable): void
   /** Called when the first `count` records persisted since this start are durable. */
   synced?(count: number): void
@@ -51,12 +52,13 @@ export interface ParticipantObserver<P, Durable> {
 /** The argument of `Participant`'s constructor. */
 export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   readonly id: NodeId
+  /** The disk, network and clock, which are real or simulated. */
   readonly ports: Ports
   /** The contacts of all members, and of this participant. A contact is a text with a node's name and address. */
   readonly contacts: Readonly<Record<NodeId, string>>
   /** Decides when this participant may start, and which peers may connect to it. */
   readonly admission: Admission
-  /** Creates the protocol. */
+  /** Creates the protocol. `Reorganizes` gives it `adopt`, with which a blockchain reports a change of chain. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds) => P
   readonly codec: Codec<Message, Durable>
   readonly observer: ParticipantObserver<P, Durable>

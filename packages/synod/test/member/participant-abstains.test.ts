@@ -7,8 +7,9 @@ import {
 import { defaultProofOfStakeOptions, ProofOfStake } from '../../src/protocols/proof-of-stake/index.ts'
 import { ManualWorld } from '../../src/testing/manual-world.ts'
 
-// Goal: a joiner whose disk is not registered signs nothing, even in its own turns, and still follows the chain.
-// Method: node d of four abstains, and the test counts the signatures that each node makes.
+// Goal: a blockchain node that abstains signs nothing, even in its own turns, and still follows the chain. A joining
+// node abstains while its disk is not registered with the cluster.
+// Method: node d of four abstains, and the test records which nodes sign. `state.decided` lists a node's final blocks.
 
 const ids = ['a', 'b', 'c', 'd']
 const stakes = { a: 1_000_000, b: 1_000_000, c: 1_000_000, d: 1_000_000 }

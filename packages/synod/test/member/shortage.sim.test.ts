@@ -42,11 +42,12 @@ test.each([
   { lacks: 'space', faults: { capacity: 0 } },
   { lacks: 'a file descriptor', faults: { noDescriptors: true } },
 ])('a member that lacks $lacks records and accepts its peers later', ({ faults }) => {
+  // The disks start without faults. Member a starts alone, and waits for its peers in the phase `joining`.
   const cluster = new TallyCluster({ disk: () => ({}) })
   cluster.start('a')
   expect(cluster.run(1_000, () => cluster.member('a')?.phase === 'joining')).toBe(true)
 
-  // Member a must write its peers' disk IDs before it accepts them. While it cannot, it waits in the phase `joining`.
+  // Member a must write the IDs of its peers' disks to its own disk before it accepts them. While it cannot, it waits.
   const { disk } = cluster.node('a')
   Object.assign(disk.faults, faults)
   for (const id of ['b', 'c']) cluster.start(id)
@@ -75,6 +76,7 @@ test('a start that cannot open files reports that as the cause, wherever the fir
     cluster.run(100)
     expect(node.halted?.code, `interrupted after ${interruption} ms`).toBe('disk')
 
+    // With descriptors, the same directory is usable: the member starts, and waits for its peers.
     node.disk.faults.noDescriptors = false
     cluster.start('a')
     cluster.run(100)

@@ -20,6 +20,7 @@ import { lookOf, type StakeLook } from './proof-of-stake/look.ts'
 const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
   title: 'Proof of stake',
   picture: 'staking',
+  // The legend labels each block as "final" or "not final yet".
   table: chainTable('final'),
   beginning: {
     phrase: phrase`No block has been proposed yet`,
@@ -28,7 +29,9 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
   },
   look: lookOf,
   read: meaningOf,
+  // `now` and `before` are looks, and `past` is the run so far. A validator's first look has no change to describe.
   narrate: (id, now, before, past) => (before === undefined ? [] : stakeEvents(id, now, before, past)),
+  // A client's operation is a payment.
   describe: describePayment,
   write: writePayment,
   liars: ({ settings }) => (settings as ProofOfStakeSettings).liars ?? [],
@@ -41,8 +44,10 @@ function meaningOf(frame: Uint8Array): Meaning {
   const message = proofOfStakeCodec.readMessage(openFrame(frame, crc32))
   if (message.type !== 'vote') return meaningOfExchange(message)
 
+  // A vote links two checkpoints, from `source` to `target`, and names the `head` of the validator's chain.
   const { validator, source, target, head } = message.vote
   return {
+    // It is drawn like a vote in an election, which is a response to a message that asks for support.
     kind: 'asks',
     text: `${validator}’s vote, epoch ${target.epoch}`,
     isResponse: true,

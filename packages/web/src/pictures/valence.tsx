@@ -27,13 +27,16 @@ const views: Readonly<Record<string, (props: ViewProps) => JSX.Element>> = {
  * The default view and the views `run` and `inputs` show the real run and its possible starts. The views `no-detour`,
  * `two-members` and `one-member` are fixed drawings for the proof of the paper's Lemma 3.
  *
- * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are
- * `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE` and
- * `contradiction`.
+ * The views give their elements names, by which a lesson can highlight them. ZONE stands for the name of a zone.
+ *
+ * - In a run: `state-STEP ZONE`, `held-STEP ZONE`, `taken-STEP` and `future ZONE by-IDS`.
+ * - In the view `inputs`: `inputs-BITS ZONE`.
+ * - In the proof: `order ZONE` and `contradiction`.
  */
 export function Picture(props: PictureProps): JSX.Element {
-  // Outside of a lesson there is no `scene`, and the run may be long. The scheduler's searches would then block the
-  // page, so show the ordinary picture of Paxos.
+  // The views ask the run's `scheduler` which values can still be decided, and it searches the possible futures for
+  // that. Outside of a lesson there is no `scene`, and the run may be long. The searches would then block the page, so
+  // show the ordinary picture of Paxos.
   if (props.scene === undefined) return <Paxos {...props} />
 
   const View = views[props.scene.view ?? ''] ?? LatestSteps

@@ -9,7 +9,8 @@ import { QueuePlace } from './queue-place.ts'
 const sessionExpired = { code: Code.unknown, message: 'mutex: session is expired' }
 
 // The handlers of v3lockpb.Lock. Each client that wants a lock puts a key under the lock's name, attached to its lease,
-// and the client with the oldest key holds the lock.
+// and the client with the oldest key holds the lock. A `DelegatedCall` makes these requests in the client's name, and
+// ends the client's call if one of them fails. A `QueuePlace` is one client's key.
 //
 // A holder may lose the lock without noticing, for example if its lease expires during a pause. To be safe from that,
 // it can use its key's create revision as a fencing token: a write that is conditional on that revision fails once the

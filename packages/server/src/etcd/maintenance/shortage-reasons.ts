@@ -10,8 +10,9 @@ import { size } from '../../base/size.ts'
  * the fraction `share` of a limit counts as reaching it.
  */
 export function describeMemoryShortage(store: Store, heapLimitBytes: number, share: number): string | undefined {
-  // The store's heap use, plus an estimate for its index.
-  const heapBytes = store.heapBytes + Math.floor(store.sizeBytes * indexShare)
+  // The heap use of the index of keys is estimated as a fixed fraction, `indexShare`, of the size of the data.
+  const indexBytes = Math.floor(store.sizeBytes * indexShare)
+  const heapBytes = store.heapBytes + indexBytes
   if (heapBytes >= share * heapLimitBytes) {
     return (
       `the store uses ${size(heapBytes)} of the Node.js heap on this member, and its limit is ${size(heapLimitBytes)}: ` +
@@ -32,6 +33,7 @@ export function describeMemoryShortage(store: Store, heapLimitBytes: number, sha
  * compacted revisions that have not been freed yet.
  */
 export function describeQuotaShortage(store: Store, self: bigint, quotaBytes: number, compactedBytes: number): string {
+  // A member that reaches a limit raises the NOSPACE alarm, which stops writes in the whole cluster.
   const noSpaceAlarms = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
   const others = noSpaceAlarms.filter(({ member }) => member !== self).map(({ member }) => member.toString(16))
   if (others.length > 0) return `member ${others.join(', ')} raised the alarm: its log says which limit was reached`

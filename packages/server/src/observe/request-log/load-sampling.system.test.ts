@@ -12,7 +12,7 @@ import { silent } from '../../../test/fixtures/one-node.ts'
 // Goal: few calls are measured under load, and the estimates are still right. Method: random numbers come from a fixed
 // sequence, and handlers respond at once. A sample's weight is the number of events that it stands for.
 
-/** With this precision, `toBeCloseTo(1)` allows an error of about 16%. */
+/** A number of digits for `toBeCloseTo`, which then allows an error of 10 ** -0.5 / 2, or about 0.16. */
 const roughly = 0.5
 
 beforeEach(() => {
@@ -37,7 +37,8 @@ test('a sampler measures few of many events, and all of them again when they bec
     return weights
   }
 
-  // Of 100,000 events, about 100 a second are sampled, and more in the first second, when the rate is still unknown.
+  // Ten seconds have 100,000 events. About 100 a second are sampled, but about 560 in the first second, when the rate
+  // is still unknown. That makes about 1,460.
   const weights = Array.from({ length: 10 }, () => runSecond(10_000)).flat()
   expect(weights.length).toBeLessThan(1700)
   expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, roughly)
@@ -54,11 +55,13 @@ test('a sampler measures few of many events, and all of them again when they bec
 test('one range among many reads of single keys is counted exactly', async () => {
   const { etcd } = await startedNode()
   const path = '/etcdserverpb.KV/Range'
+  // The handler responds with 10 bytes. The sampling is wrapped around it, and `calls` invokes it without a network.
   const route: Route = { unary: (call) => call.respond(new Uint8Array(10)) }
   const calls = new DirectCalls(withMonitors(new Map([[path, route]]), [loadSampling(etcd, silent)]))
   const get = encode('RangeRequest', { key: bytes('hot/a') })
 
   for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
+  // In etcd, this range means all keys.
   await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })
 
   // Add up the last minute's load, by key prefix. The busiest prefix comes first. The 5,000 reads are only sampled, so

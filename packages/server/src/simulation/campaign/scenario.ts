@@ -21,9 +21,14 @@ import { ChangeWatcher } from './watches.ts'
 
 // The scenario of `synod simulate server`, which is also called the campaign. Clients work through random faults, and
 // then through a lasting outage of one member. A series of single checks follows, and at the end everything is closed.
+//
+// A `Plan` holds the random choices of one seed. A `Trial` is what the workloads and checks of that seed share: the
+// simulated world, the ways to connect to it, and the statistics. All times are simulated.
 
 /** How long one member's outage lasts, after the random faults. */
 const outageMs = 35_000
+/** The number of writes during an outage behind a firewall. Each gets a log entry of its own. */
+const burstWrites = 300
 /** How long connections may take to close. */
 const closeMs = 3000
 /** `synod start` gives up on a graceful stop after this time. */
@@ -61,6 +66,7 @@ async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan
 async function play(trial: Trial, plan: Plan): Promise<void> {
   const { randomFaultsMs, outage, largeValueBytes, restoresVolumes, overload } = plan
   const { world } = trial
+  // These two workloads keep histories for phase 3: of reads and writes of single keys, and of a watch's events.
   const registers = new Registers(trial)
   const changeWatcher = new ChangeWatcher(trial)
 
@@ -76,13 +82,13 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   trial.isHealed = true
 
   // Phase 2: after a short calm, one member has an outage. It lasts so long that the others must serve the clients
-  // without that member.
+  // without that member. `settleMs` is the time that members and clients get to notice a fault, and to fail over.
   await sleep(settleMs / 2)
   await beginOutage(world, outage)
   // Behind a firewall, a follower gets new entries but cannot acknowledge them. A burst of writes then drives the
   // leader to its limit on unacknowledged appends.
   const outageOver = sleep(outageMs)
-  const burst = outage.type === 'firewall' ? writeBurst(trial, 300) : undefined
+  const burst = outage.type === 'firewall' ? writeBurst(trial, burstWrites) : undefined
   await Promise.all([outageOver, burst])
   await world.heal()
   await checkEveryMember(trial)

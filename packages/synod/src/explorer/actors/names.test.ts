@@ -6,6 +6,9 @@ import { ActorSpace } from './actor-space.ts'
 import { NamesMatter } from './names.ts'
 import type { System } from './system.ts'
 
+// With `symmetric`, the model checker merges states that differ only in node names: "a has tossed and b has not" counts
+// as the same state as the reverse. This _symmetry reduction_ is sound only if nothing depends on the names.
+//
 // Goal: symmetry reduction hides no violation. Method: nodes toss a coin, with histories, properties and bounds that
 // depend on list order or node names. The reduced search must either find the same violations or throw.
 
@@ -54,6 +57,7 @@ const tossing: Tossing = {
   make: (env) => new Tosser(env),
   // Each call of `env.decide` is passed to `history.record`.
   abilities: ['decide'],
+  // The nodes send no messages, so the kind of network does not matter.
   network: 'set',
   history: {
     initial: { latestFirst: [] },
@@ -123,6 +127,7 @@ describe('symmetry is refused', () => {
       why: 'the initial history contains a name',
       change: { history: { initial: { latestFirst: ['a'] }, record: (past) => past } },
     },
+    // Bounds limit the search: `within` says which of a node's states to explore, and `fires` which of its timers.
     {
       why: 'a bound depends on names',
       change: { bounds: { within: ({ seen }) => !seen.includes('a') }, make: createSelfAware },

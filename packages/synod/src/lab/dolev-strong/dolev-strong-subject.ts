@@ -22,8 +22,8 @@ const extractedMax = 2
  * each adding its signature. A node _extracts_ a value if it arrives with enough signatures for the round. In the end,
  * a node decides its only extracted value, or else a default. All nodes but one may crash or be Byzantine.
  *
- * Each node runs in a wrapper that turns time into rounds. `state.place` is the algorithm's own state inside the
- * wrapper's.
+ * Each node runs in a wrapper that turns time into rounds. In the wrapper's `state`, `round` is the current round, and
+ * `place` holds the state of Dolev-Strong itself.
  */
 export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lockStepSubject({
   name: 'dolev-strong',
@@ -43,9 +43,13 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   faults: ['crash', 'powerCut', 'stall'],
   // Checks of what each honest node extracts and relays, given the signatures that it has received.
   rules: signedRules(({ extracted }: DolevStrongState) => extracted, extractedMax),
+  // After the last round, all honest nodes must have extracted the same value, or none, or two each.
   properties: [sameExtracted],
-  // What at least some runs should reach. A node processes a round's messages as it enters the next round, so what it
-  // extracts from the first round appears when `state.round` is 2.
+  // Coverage goals, which at least some runs should reach. `whenever` tests one node. `onChange` picks a value from a
+  // node before and after each event, and compares the two.
+  //
+  // A node processes a round's messages as it enters the next round. So what it extracts from the first round appears
+  // when `state.round` is 2, and "after the first round" is `state.round > 2`.
   situations: [
     whenever('two values are extracted', ({ state }) => state.place?.extracted.length === 2),
     whenever('the default is decided', ({ decided }) => decided.some(({ command }) => command === undefined)),

@@ -25,8 +25,9 @@ export class ChainSigner {
   readonly signers: readonly NodeId[]
   /** Whether the traitors have the sender among them, and so can begin a valid chain. */
   readonly hasSender: boolean
+  /** What the traitors share: who is the sender, who is honest, their keys, and a source of random choices. */
   private readonly conspiracy: Conspiracy
-  /** What a signature covers besides the value. */
+  /** What a signature covers besides the value: the protocol, the broadcast's instance, and its sender. */
   private readonly scope: Scope
 
   constructor(conspiracy: Conspiracy, scope: Scope) {
@@ -40,8 +41,11 @@ export class ChainSigner {
   /** Returns the value with a chain of these nodes' signatures, in this order. */
   sign(value: Value, signers: readonly NodeId[], scope: Scope = this.scope): SignedValue {
     let message: SignedValue = { value, signatures: [] }
-    for (const self of signers)
-      message = countersigned({ self, ...this.conspiracy.signatures.port(self) }, scope, message)
+    for (const signer of signers) {
+      // `port` returns the functions that sign with this node's key. `countersigned` appends one signature.
+      const signingFunctions = this.conspiracy.signatures.port(signer)
+      message = countersigned({ self: signer, ...signingFunctions }, scope, message)
+    }
     return message
   }
 

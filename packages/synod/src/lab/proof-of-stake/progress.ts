@@ -7,8 +7,10 @@ import {
 } from '../../protocols/proof-of-stake/index.ts'
 import { headOf } from './situations.ts'
 
-// Which validators must make progress after the faults of a simulated run, and when that has become impossible. In a
-// node's state, `decided` lists the final blocks. Stake "leaks" from absent validators while nothing is finalized.
+// Which validators must make progress after the faults of a simulated run, and when that has become impossible.
+//
+// In a node's state, `decided` lists the final blocks. Its _head_ is the newest block of its chain, with the stakes and
+// checkpoints after that block. While nothing is finalized, absent validators lose stake in each epoch: it "leaks".
 
 /** Whether two nodes have decided different blocks. No rule can bring them together again. */
 export function haveSplit(states: readonly ProofOfStakeState[]): boolean {
@@ -27,6 +29,7 @@ export function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOpti
   const epoch = epochOf(state.slot, options)
   if (head === undefined || epoch - head.finalized.epoch <= options.leakQuotient) return false
 
+  // Advance the head's stakes to the current epoch, as if no further block were produced.
   const { stakes } = branchIn(epoch, head, head.block.id, options)
   return Object.values(stakes).every((stake) => stake === 0)
 }
@@ -41,10 +44,10 @@ export function supermajorityOf(
   { genesis }: ProofOfStakeOptions,
 ): readonly NodeId[] | undefined {
   const distributions = [genesis.stakes, ...states.map((state) => headOf(state)?.stakes ?? genesis.stakes)]
-  const isEnough = (core: readonly NodeId[]): boolean =>
+  const isEnough = (prefix: readonly NodeId[]): boolean =>
     distributions.every((stakes) => {
       const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
-      return 3 * stakeOf(core) >= 2 * stakeOf(Object.keys(stakes))
+      return 3 * stakeOf(prefix) >= 2 * stakeOf(Object.keys(stakes))
     })
 
   const prefixes = candidates.map((_, i) => candidates.slice(0, i + 1).toSorted())

@@ -18,8 +18,7 @@ type Entry = TreeEntry<Block, Branch>
  * Each block has a `ReferenceBranch`, its _branch_ for short. That is the result of applying the block's ancestors and
  * the block itself: the stakes, and the justified and finalized checkpoints.
  *
- * The methods take a node's `state` only to look up what that node knows. `state.ledger.chain` is the genesis block's
- * ID.
+ * The methods take a node's `state` only to look up what that node knows, such as its blocks and the votes it has seen.
  */
 export class ReferenceTree {
   private readonly options: ProofOfStakeOptions
@@ -42,15 +41,18 @@ export class ReferenceTree {
 
   private derive(state: ProofOfStakeState, id: BlockId): ReferenceBranch | string {
     const { options } = this
-    if (id === state.ledger.chain) return referenceGenesis(id, options)
+    const genesisId = state.ledger.chain
+    if (id === genesisId) return referenceGenesis(id, options)
 
     const { block } = entryIn(state, id)
-    if (block.producer !== leaderAt(block.slot, state.ledger.chain, options)) return 'its producer is not the leader'
+    if (block.producer !== leaderAt(block.slot, genesisId, options)) return 'its producer is not the leader'
     if (block.slot <= entryIn(state, block.parent).block.slot) return 'its slot is not after that of its parent'
     if (block.payments.length > options.paymentsMax) return 'it has too many payments'
 
-    const parent = this.branchOf(state, block.parent)
-    return typeof parent === 'string' ? parent : referenceAfter(parent, block, options)
+    // A block with an invalid ancestor is invalid for the same reason. Otherwise, apply it to its parent's branch.
+    const parentBranch = this.branchOf(state, block.parent)
+    if (typeof parentBranch === 'string') return parentBranch
+    return referenceAfter(parentBranch, block, options)
   }
 
   /** The block's branch as it would be in a later epoch, if no further block were added. */
@@ -67,8 +69,9 @@ export class ReferenceTree {
    */
   branchAsOfNow(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const { slotsPerEpoch } = this.options
-    const slot = Math.min(state.slot, entryIn(state, id).block.slot + 2 * slotsPerEpoch)
-    return this.branchAsOfEpoch(Math.floor(slot / slotsPerEpoch), state, id)
+    const currentEpoch = Math.floor(state.slot / slotsPerEpoch)
+    const blockEpoch = Math.floor(entryIn(state, id).block.slot / slotsPerEpoch)
+    return this.branchAsOfEpoch(Math.min(currentEpoch, blockEpoch + 2), state, id)
   }
 
   /**
@@ -127,13 +130,13 @@ export class ReferenceTree {
       // A validator has no weight if the node has a proof that it has cast conflicting votes.
       if (id in state.proofs) continue
       total += stake
-      // The stake of a validator that has not voted goes to the empty ID, which no block has.
-      add(state.latest[id]?.root ?? '', stake)
+      const latestVote = state.latest[id]
+      if (latestVote !== undefined) add(latestVote.root, stake)
     }
 
     // The block that arrived in time in the current slot gets the boost, which is a fraction of one slot's stake.
-    if (state.timely?.slot === state.slot)
-      add(state.timely.root, (total / this.options.slotsPerEpoch) * this.options.boost)
+    const stakePerSlot = total / this.options.slotsPerEpoch
+    if (state.timely?.slot === state.slot) add(state.timely.root, stakePerSlot * this.options.boost)
     return weights
   }
 }

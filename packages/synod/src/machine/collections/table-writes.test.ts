@@ -31,6 +31,7 @@ function recorderIn(store: Store): WriteRecorder {
   return present(recorderOf(store), 'collections record their writes')
 }
 
+/** The state's checksum. A large state would need several steps, but these are small enough for one. */
 function sumOf(store: Store): number | undefined {
   return store.digest().step()?.sum
 }
@@ -40,7 +41,10 @@ function contentsOf(store: Store): unknown {
   return { sum: sumOf(store), rows: Object.values(store.state as Views).map((rows) => Array.from(rows)) }
 }
 
-/** Runs the command tentatively, and returns its writes. Each is a line with the table, the key and the value. */
+/**
+ * Runs the command, and returns its writes. Each is a line with the table, the key and the value. The change is
+ * tentative: `store.commit()` keeps it, and `store.rollback()` undoes it.
+ */
 function record(store: Store, work: Work): string {
   const writes = new Writes()
 
@@ -144,6 +148,7 @@ test('a member keeps the rows of a table that its code lacks, and passes them on
 })
 
 test('a machine records writes only once its immutable state is converted', () => {
+  // The storage starts at version 0, which is the `previous` machine. Its state is a plain number, without tables.
   const previous = { initial: () => 5, apply: (total: number) => total }
   const machine = collections({ rows: table<TableKey, unknown>() }, apply, {
     previous,
@@ -154,7 +159,8 @@ test('a machine records writes only once its immutable state is converted', () =
   const store = machine.open(options) as Store
   expect(recorderOf(store)).toBeUndefined()
 
-  store.migrate(1, context)
+  const versionWithTables = 1
+  store.migrate(versionWithTables, context)
   store.commit()
 
   const writes = record(store, ({ rows }) => rows?.set('copy', rows.get('total')))

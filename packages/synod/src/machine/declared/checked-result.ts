@@ -1,7 +1,8 @@
 import type { Reply } from '../reply.ts'
 
 /**
- * Turns common mistakes in `apply` into type errors. It works in three steps:
+ * Turns common mistakes in a state machine's `apply` into type errors. For example, if the state is `{ count: number }`
+ * and `apply` returns `{ cuont: 1 }`, the error says "the state has no field named cuont". It works in three steps:
  *
  * 1. It takes the next state out of `Result`: the state in a `Reply`, or else the result itself.
  * 2. `MistakeIn` compares that with `State`, and gives a message such as `'apply must not be async'`, or never.
@@ -33,8 +34,14 @@ type Unless<Mistake> = (Record<string, { mistake: Mistake }> & { none: unknown }
     any]
 
 /**
- * The message that describes what is wrong with the next state, or never if nothing is. It checks, in this order, that
- * the next state is not a promise, that it is of the same rough kind as `State`, and that it has no unknown field.
+ * The message that describes what is wrong with the next state, or never if nothing is. For the state `{ n: number }`:
+ *
+ * | next state               | result                                |
+ * |--------------------------|---------------------------------------|
+ * | `Promise<{ n: number }>` | 'apply must not be async'             |
+ * | `{ n: number }`          | never                                 |
+ * | `{ m: number }`          | 'the state has no field named m'      |
+ * | `number[]`               | 'the next state must not be an array' |
  */
 type MistakeIn<Next, State> =
   Next extends PromiseLike<unknown>

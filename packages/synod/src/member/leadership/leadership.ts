@@ -130,7 +130,10 @@ export class Leadership {
 
   // Events
 
-  /** Called at the end of each tick, so that a transfer reacts at once to news about the successor. */
+  /**
+   * Called at the end of each tick of the event loop, so that `handover` and `placement` react at once to news about
+   * possible successors.
+   */
   flush(): void {
     this.handover.watchSuccessor()
     this.placement.watchSurvey()
@@ -144,7 +147,8 @@ export class Leadership {
    */
   update(): void {
     const { status, state, timers } = this.core
-    // `isShared` is true if the members exchange health reports.
+    // `condition` is this member's own health. `isShared` is true if the members exchange health reports. The stage
+    // `installing` means that this member is replacing its state with a snapshot.
     const { condition, isShared } = this.health
     const isStoppingFollower = isShared && condition === 'stopping' && !status.leading
     const isUnfit =
@@ -155,6 +159,7 @@ export class Leadership {
     if (isEligible !== this.isEligible) this.core.engine.setEligible?.(isEligible)
     this.isEligible = isEligible
 
+    // Only a leader waits for commits, and only a leader or an unfit member needs the timer that runs `check`.
     if (!status.leading) this.commitWatch.restart()
     this.placement.followLeader()
     if (isUnfit || status.leading) timers.ensure('leadership', this.checkInterval)
@@ -163,6 +168,8 @@ export class Leadership {
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
     const { leader, leading, decided } = this.core.status
+    // `decided` is the commit index, `leader` is the current leader, and `leading` says whether that is this member.
+    //
     // Count down the back-off. It starts over as long as the new leader has committed nothing either. Otherwise two
     // members that both cannot commit could keep taking turns.
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledCommitIndex
@@ -234,7 +241,8 @@ export class Leadership {
 
   /** Returns this leader's worst handicap among those for which the other voters would do better. */
   private reasonToLeave(): HandicapName | undefined {
-    // Waits come first, because a leader that is stuck serves nobody, whatever else is wrong with it.
+    // Waits come first, because a leader that is stuck serves nobody, whatever else is wrong with it. Given a time,
+    // `areQuorum` counts only the voters whose disks sync faster than that.
     for (const { name, waited, limit, syncs } of this.waits) {
       const syncTimeToBeat = waited / syncs
       if (waited >= limit && this.otherVoters.areQuorum(syncTimeToBeat)) return name
@@ -243,14 +251,12 @@ export class Leadership {
   }
 
   /**
-   * Decides the rule for one of the `reportedHandicaps`. The fields of the handicap say what it takes to do better:
+   * Decides the rule for one of the `reportedHandicaps`. Each of the handicap's three fields may add a requirement:
    *
-   * | example     | quorum without this member | healthy successor | successor willing, and this member not resting |
-   * |-------------|----------------------------|-------------------|------------------------------------------------|
-   * | disk-full   | needed                     |                   |                                                |
-   * | stopping    |                            | needed            |                                                |
-   * | lagging     |                            | needed            | needed                                         |
-   * | no-snapshot | needed                     | needed            | needed                                         |
+   * - Without `countsForQuorum`, as for a full disk, the other voters must be a quorum by themselves.
+   * - If the `exit` is `transfer`, as for a member that is stopping, there must be a healthy successor.
+   * - With `mayFollowLeadership` (leading may be the cause, as with lag), that successor must also be willing to lead,
+   *   and this member must not be resting.
    */
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
     // With some handicaps, such as a full disk, this member could not help its successor to commit. The other voters
@@ -278,6 +284,7 @@ export class Leadership {
     const found: HandicapName[] = []
     if (condition === 'disk-full') found.push(condition)
     if (this.core.state.stage.type === 'installing') found.push('installing')
+    // The last three concern the state machine: its data differs from the peers', or it is stuck, or it is far behind.
     if (isShared && isOneOf(condition, ['stopping', 'diverged', 'blocked', 'lagging'])) found.push(condition)
     if (!this.canSaveSnapshots) found.push('no-snapshot')
     return found

@@ -1,6 +1,8 @@
 // Weak subjectivity (Casper §4.1). A node that has been away for long cannot tell the real chain from one that former
 // validators have forged. It must be given a recent checkpoint (an epoch and its block, the `root`) by its operator.
 // This file decides when a node needs one, and which ones it accepts.
+//
+// Time is divided into slots, which are grouped into epochs. A block is "decided" once the node treats it as final.
 import type { Checkpoint } from '../../chain/index.ts'
 import { epochOf } from './duties.ts'
 import { lastDecided, type Validator } from './validator.ts'
@@ -42,6 +44,6 @@ export function resumeFromCheckpoint(node: Validator, checkpoint: Checkpoint): v
   // In that case, use the last decided block, as the checkpoint of the first epoch that begins at or after its slot.
   state.finalized = isOvertaken ? { epoch: Math.ceil(block.slot / options.slotsPerEpoch), root: block.id } : checkpoint
 
-  // Clear the index of the fork choice, which must start again from the new checkpoint.
+  // `candidates` caches the blocks among which the node chooses its head. It must be rebuilt from the new checkpoint.
   state.candidates = undefined
 }

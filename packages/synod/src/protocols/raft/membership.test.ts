@@ -11,8 +11,9 @@ import { expectRecorded } from '../../../test/fixtures/scripts/test-scripts.ts'
 // A _simple_ change alters at most one voter. A _joint_ change may alter more: the cluster enters a joint membership,
 // which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it.
 //
-// This is the second change of a script. Its result is the membership, and then each member with the number of the
-// change that added it. `expectRecorded` plays a script, and compares the results with those in the file.
+// `expectRecorded` plays a script, and compares the results with those in the file. Here is the second change of a
+// script, which adds b and c to the voter a. The first line of its result is the new membership. The line `followed`
+// lists each member, with the number of the change that added it.
 //
 //   joint auto b=voter c=voter
 //   ----

@@ -6,12 +6,20 @@ import type { ReplicaState } from '../states.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 
+// Members detect diverged data by comparing _digests_, which are checksums of their states. A member asks for a
+// comparison with a `compare` _note_, a log entry that Synod itself writes. Each member responds by reporting
+// the digest of its state at that index.
+
 interface RequestsParts {
   readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'submit'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
+  /** Has a `doubt` while this member is being repaired, or after its state has differed from a peer's. */
   readonly quarantine: Pick<Quarantine, 'doubt'>
+  /** `own` is this member's last digest. `catchUp()` waits until all that is committed now has been applied. */
   readonly reporter: Pick<Reporter, 'own' | 'catchUp'>
+  /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
+  /** The phase of the replica's life. `allows.calls` says whether it serves the application's calls in that phase. */
   readonly state: ReplicaState
 }
 
@@ -39,8 +47,7 @@ export function peersRespondToCompare(parts: {
 }
 
 /**
- * Decides when this member asks the cluster to compare its states. A request is a `compare` note in the log, to which
- * each member responds with a _digest_, a checksum of its state at that index.
+ * Decides when this member asks the cluster to compare its states.
  *
  * The member keeps asking, with a pause before each request, until its current state is _settled_: a majority has taken
  * part in a comparison of it. An idle cluster is therefore silent. `Comparison` judges the digests.
@@ -48,7 +55,7 @@ export function peersRespondToCompare(parts: {
 export class ComparisonRequests {
   private readonly parts: RequestsParts
   private readonly alarm: Alarm
-  /** The number of commands in the settled state. While the state has that number, there is no need to ask. */
+  /** How many commands the settled state had applied. Until another one is applied, there is no need to ask. */
   private settledCommands: number | undefined
   /** The pause before the next request. It is `skipped` if that request is to go out at once. */
   private pause: 'not-begun' | { readonly beganAt: number } | 'skipped' = 'not-begun'
@@ -102,7 +109,7 @@ export class ComparisonRequests {
     const { commands, version, storage } = machine.state
     // This member must ask by itself, because the notes of other members do not have `resetsSum`.
     if (this.lacksRunningSum && peersRespondToCompare(this.parts)) return true
-    // In this state, the member serves no calls until a comparison has confirmed its data.
+    // In this phase, the member serves no calls until a comparison has confirmed its data.
     if (state.name === 'comparing') return true
 
     // A state in memory is not compared before its first command. Until then it is rebuilt from the machine's

@@ -18,9 +18,9 @@ export interface Call {
   attempts: { readonly number: AttemptNumber; readonly term: Term }[]
   /** When to send the call again, if it has no outcome by then and the leader is the same. */
   resendAt: number
-  /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
+  /** When to give up. It is Infinity until too many leaders have been lost while they had the call. */
   abandonAt: number
-  /** Whether the call is in the forwarder's `outbox`. */
+  /** Whether the call is queued to be sent. */
   isInOutbox: boolean
   /** Why the last attempt was refused. */
   refusal: Rejected | undefined
@@ -45,20 +45,24 @@ export function lostLeaders({ attempts }: Call, term: Term): number {
 
 /** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
 export function timeLeftOf({ sent }: Call, now: number): number {
+  // The command has its own deadline, `until`. If it has a `caller`, that may give up earlier.
   const left = Math.min(sent.until - now, sent.caller?.timeLeft ?? Infinity)
   return Math.min(Math.max(0, Math.ceil(left)), Number.MAX_SAFE_INTEGER)
 }
 
+/** Turns the rejection of one attempt into the error for a call whose earlier attempts may still be applied. */
 export function inDoubt({ message }: Rejected): Unknown {
   return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code: 'timeout' })
 }
 
+/** A member's session keeps the outcomes of its commands. Once it has expired, nobody can tell a call's outcome. */
 export function sessionExpired(): Unknown {
   return new Unknown('the session expired before the result arrived: the command may have been applied', {
     code: 'forgotten',
   })
 }
 
+/** A request carries the command both as the caller gave it and as it was validated, so `bytes` counts both forms. */
 export function tooLarge(bytes: number): Rejected {
   return new Rejected(
     `the command has ${bytes} bytes before and after its validation together, but the limit is ${largeCommandBytes}: ` +

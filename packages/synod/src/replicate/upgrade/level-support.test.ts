@@ -9,26 +9,28 @@ import { versionsFeature } from './versions.ts'
 // that it does not support. Members publish "features", which are short texts, to say which levels they support, and to
 // consent to a raise.
 //
-// A member consents only to the levels that its peers support. The exception is level 1, to which it always consents.
+// A member consents only to the levels that its peers support. Otherwise a faulty member could get a raise accepted,
+// and so stop an older peer. The exception is level 1, to which a member always consents.
 
-// Old builds do not name their level. They list versions of the state machine, and `reservedVersion` means level 1.
+// Old builds do not name their level. They publish only the versions of the user's state machine that they have. A
+// build that supports level 1 adds `reservedVersion`, a number that no real machine has.
 const featuresAtLevel0 = [versionsFeature([0])]
 const featuresAtLevel1 = [versionsFeature([0, reservedVersion])]
 const featuresAtLevel2 = ['level:2']
 
 test.each([
-  { peer: featuresAtLevel0, consentedLevels: 1 },
-  { peer: featuresAtLevel1, consentedLevels: 1 },
-  { peer: featuresAtLevel2, consentedLevels: 2 },
+  { peerLevel: 0, features: featuresAtLevel0, consentedLevel: 1 },
+  { peerLevel: 1, features: featuresAtLevel1, consentedLevel: 1 },
+  { peerLevel: 2, features: featuresAtLevel2, consentedLevel: 2 },
 ])(
-  'a member consents to a raise at which its peer would stop only once that peer is upgraded: $peer',
-  ({ peer, consentedLevels }) => {
-    // The member is a, and its peer is b.
-    const membership = simpleMembership(['a', 'b'], { b: writeContact({ disk: 'd', features: peer }) })
+  'a member whose peer supports level $peerLevel consents up to level $consentedLevel',
+  ({ features, consentedLevel }) => {
+    // The member is a, and its peer is b. A peer's features are in its metadata (its "contact") in the membership.
+    const membership = simpleMembership(['a', 'b'], { b: writeContact({ disk: 'd', features }) })
 
-    const consentFeatures = consentFeaturesUpTo(commonLevelOf(membership, 'a'))
+    const levelOfA = commonLevelOf(membership, 'a')
 
-    // There is one feature for each level from 1 on.
-    expect(consentFeatures).toHaveLength(consentedLevels)
+    // Member a publishes one feature for each level to which it consents, from level 1 on.
+    expect(consentFeaturesUpTo(levelOfA)).toHaveLength(consentedLevel)
   },
 )

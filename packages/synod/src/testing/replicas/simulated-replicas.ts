@@ -58,6 +58,9 @@ const microtasksPerEvent = 20
  * world's time, but skips ahead while the cluster is idle. An _incarnation_ is one run of a member from start to stop,
  * and the world numbers it with a `life`.
  *
+ * Each incarnation has three layers. The _member_ runs consensus. The `Replica` around it runs the state machine. The
+ * _handle_ around that is the public object that an application gets from `replicate`.
+ *
  * The random crashes and partitions are called _disturbances_. A _fault_, in this class, is a bug that the run has
  * found.
  */
@@ -77,9 +80,11 @@ export class SimulatedReplicas<
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly world: World<MachineMember>
   private readonly clock: ScenarioClock
+  /** The date and time that each member sees, which `skewClock` can make wrong. */
   private readonly wallClocks: WallClocks
   /** Is told what the scenario does, in order to notice if it hangs. */
   private readonly activity: ScenarioActivity
+  /** Decides when the cluster is idle, so that `clock` may skip ahead. */
   private readonly idleTime: IdleTime
   /** The replica of each member's latest incarnation. */
   private readonly replicas = new Map<NodeId, Replica>()
@@ -102,6 +107,7 @@ export class SimulatedReplicas<
 
     this.world = new World({
       ...slowLinksAndDisks,
+      // Each seed makes some members slower still.
       bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: bottleneckLimits }),
       seed,
       nodes: this.members,
@@ -150,6 +156,7 @@ export class SimulatedReplicas<
       code: new MachineCode(checkedMachine),
       settings: { ...smallMemberOptions, ...quickRetries, ...identity },
       timing: isByzantine ? byzantineTiming : crashFaultTiming,
+      // A Byzantine engine signs and hashes its messages.
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: self, clientUrls: [] },
       host: this.hostOf(self, ports),
@@ -180,7 +187,9 @@ export class SimulatedReplicas<
       this.fault = `${self}: ${message}`
       this.faultCause = cause
     }
-    return strictMachine(machine, reportFault, () => this.world.spendApplyTime(self))
+    // On a slow member, each step of the state machine takes simulated time.
+    const spendTime = (): void => this.world.spendApplyTime(self)
+    return strictMachine(machine, reportFault, spendTime)
   }
 
   /** Receives the errors that replicas log. Only a failed migration matters, and no other has a `version` field. */
@@ -196,18 +205,19 @@ export class SimulatedReplicas<
   private hostOf(self: NodeId, ports: Ports): MemberHost {
     const { world, clock } = this
     const { life } = world.node(self)
+    const isAlive = (): boolean => world.node(self).lives(life)
     const seeds = world.draws.for(`seeds of ${self}`)
     return {
       runtime: 'the simulator',
       // `world.act` runs the call as an event of the member's computer.
       enter: (call) => {
-        if (world.node(self).lives(life)) world.act(self, call)
+        if (isAlive()) world.act(self, call)
       },
       // The replica lives on the scenario's time: its computer's clock, plus the idle time that has been skipped.
       now: () => ports.clock.now() + clock.skipped,
       startTimer: (delay, ring) =>
         clock.start('alarm', delay, () => {
-          if (world.node(self).lives(life)) ring()
+          if (isAlive()) ring()
         }),
       wallClock: () => this.wallClocks.timeAt(self),
       seed: () => `${self} ${life} ${random(seeds)} ${random(seeds)}`,

@@ -23,6 +23,7 @@ test('a repeatedly interrupted transfer never restarts from the beginning', () =
   const firstChunkTimes: number[] = []
   cluster.onFrame = (_from, to, frame) => {
     if (to !== lagging) return true
+    // Verify the frame's checksum, and decode the message in it.
     const message = readPeerMessage(openFrame(frame, crc32), raftCodec)
     if (message.type !== 'chunk') return true
 
@@ -31,6 +32,7 @@ test('a repeatedly interrupted transfer never restarts from the beginning', () =
     const isThirdChunk = chunkNumber % 3 === 2
     if (!isThirdChunk || lost.has(message.offset)) return true
 
+    // Drop the chunk, and cut the receiver off for 100 ms. That is twice its retry interval of 50 ms.
     lost.add(message.offset)
     cluster.isolate(lagging)
     cluster.schedule.after(100, () => cluster.heal())
@@ -40,6 +42,7 @@ test('a repeatedly interrupted transfer never restarts from the beginning', () =
   cluster.start(lagging)
   expect(cluster.run(20_000, () => cluster.logs.includes(`${lagging} info installed a snapshot`))).toBe(true)
 
+  // The transfer was interrupted several times. Each restart would have sent the first chunk again.
   expect(lost.size).toBeGreaterThan(2)
   expect(firstChunkTimes).toHaveLength(1)
   expect(cluster.agree()).toBe(true)

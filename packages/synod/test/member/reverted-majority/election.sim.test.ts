@@ -8,7 +8,10 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // they hold a _recovery election_. The cluster continues from the newest copy.
 //
 // A member notices its revert when a peer remembers that its journal had got further. Such a position is called a
-// _watermark_, and is saved every 5 seconds. The copies here are closer together than that. The tests use these methods:
+// _watermark_, and is saved every 5 seconds. The copies here are taken closer together than that, so the watermarks
+// cannot show which copy is the newest, and the election must find it.
+//
+// The tests use these methods:
 //
 // - `copyVolumes` copies disks one after the other during writes, so the last copy is the newest.
 // - `restoreVolumes` stops all members, and puts the copies back.
@@ -41,6 +44,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
     cluster.restoreVolumes()
 
+    // a and b are a majority, and get a head start. But c has the newest copy.
     cluster.startAccepting(['a', 'b'])
     cluster.operate(1500)
     cluster.startAccepting(['c'])
@@ -62,6 +66,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.startAccepting()
 
+    // The recovery election begins, but does not complete.
     expect(cluster.takesWrites(2500)).toBe(false)
     expect(cluster.hasLogged('electing the best log that is left')).toBe(true)
     expect(cluster.hasRecovered).toBe(false)
@@ -76,13 +81,18 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     const hasReachedMoment = (id: NodeId): boolean => {
       const status = cluster.member(id)?.status
-      // A term's generation is 0 until the first recovery election.
+      // A term's generation counts recoveries. It is 0 until the member enters the term of a recovery election.
       const hasVoted = generationOf(status?.term ?? 0) > 0
       return hasVoted && (moment === 'voted' || status?.leader !== undefined)
     }
-    for (let ms = 0; ms < 5000 && !(hasReachedMoment('a') && hasReachedMoment('b')); ms++) cluster.run(1)
+    // Advance in single milliseconds, so as to stop at that very moment.
+    for (let ms = 0; ms < 5000; ms++) {
+      if (hasReachedMoment('a') && hasReachedMoment('b')) break
+      cluster.run(1)
+    }
 
-    // No follower is under repair, and yet a lacks some of c's writes.
+    // This is the danger: no follower considers itself under repair, and yet a lacks some of c's writes. If a and b
+    // elected a leader without c, those writes would be lost.
     const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
     expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
     expect(cluster.missingAt('a', newest)).not.toEqual([])
@@ -105,6 +115,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const leader = present(cluster.leader(), 'the recovery has a winner')
     const { term } = cluster.present(leader).status
 
+    // Replace each follower with a new voter.
     for (const old of cluster.followers()) {
       const id = `after-${old}`
       cluster.change(leader, { type: 'addVoter', id, contact: '' })
@@ -114,6 +125,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
       expect(cluster.change(leader, { type: 'remove', id: old })).toHaveProperty('membership')
     }
 
+    // The unchanged term shows that there was no further election.
     expect(cluster.takesWrites(1000)).toBe(true)
     expect(cluster.present(leader).status.term).toBe(term)
   })

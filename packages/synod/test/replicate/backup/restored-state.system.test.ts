@@ -9,6 +9,9 @@ import { counter, LocalCluster } from '../../fixtures/replicate/local-cluster.ts
 // What a restored member does with the old member's rejections, pending effects and time. A _recovery_,
 // `backupFromDirectory`, makes a backup by replaying the log of a stopped member.
 //
+// An _effect_ is outside work that a command requests, with `reply(nextState, result, effects)`. It is pending until a
+// member has passed it, with its ID, to the option `perform`.
+//
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
 
@@ -36,6 +39,7 @@ test('a recovery keeps a rejected command rejected, and pending effects are perf
 
   const restored = await cluster.start(options)
   expect(await restored.read()).toBe(5)
+  // Only the accepted command has an effect: the number 5, with the first ID.
   await expect.poll(() => perform.mock.calls).toMatchObject([[5, { id: 1 }]])
 })
 
@@ -62,7 +66,8 @@ test('each restore of a backup from a lower level gives new effects unused IDs',
     await restored.close()
   }
 
-  // Each member performs the backup's pending effect, and then its own. New IDs skip far beyond any that may be lost.
+  // Each member performs the backup's pending effect, and then its own. The old cluster may have used more IDs after
+  // the backup was taken, so new IDs skip far ahead.
   const [pending, first = 0, pendingAgain, second = 0] = ids
   expect(pending).toBe(1)
   expect(pendingAgain).toBe(1)
