@@ -5,6 +5,8 @@ import { connectForTest } from '../../test/fixtures/client/connect-for-test.ts'
 import { Rejected } from '../api/index.ts'
 
 // Releasing a lock or a registration fails while the cluster has no leader, and must then leave it releasable.
+//
+// The server runs on a fake consensus layer (`node.replica`). While its `failure` is set, every operation fails.
 
 test('a failed release can be retried', async () => {
   const node = await startedNode()
@@ -21,5 +23,6 @@ test('a failed release can be retried', async () => {
     await held.release()
   }
 
+  // The TTLs are far from over, so only the second releases can have deleted the two keys.
   expect(await kv.count({ prefix: '' })).toBe(0)
 })

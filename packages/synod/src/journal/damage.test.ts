@@ -17,6 +17,8 @@ import { formatVersion, JournalUnreadable, segmentFileName, UnknownFormat } from
 //
 // The records are numbers, on a virtual disk whose `corrupt` inverts a byte. `bench.formatted()` creates a journal,
 // `bench.opened()` is a full startup, and `bench.scan()` only reads. `values` lists the numbers that a scan has found.
+// `bench.outcome()` is like `scan`, but returns an error instead of throwing it. `write(bench, journal, 1, 20)` appends
+// the numbers 1 to 20, and `bench.run()` completes the pending disk operations.
 
 describe('a journal with a damaged head', () => {
   it('refuses an unknown format, and names both versions', () => {
@@ -80,6 +82,8 @@ describe('a journal with a damaged head', () => {
     const { journal } = bench.opened()
     const firstFile = present(bench.disk.files.get(segmentFileName(1)), 'the first segment has a file')
     const staleHead = firstFile.bytes.slice(0, headBytes)
+
+    // Append numbers until there are three segments. `cut` then releases the first two, as after a compaction.
     const last = writeUntil(bench, journal, { segments: 3 })
     journal.cut(last)
     bench.run()

@@ -37,6 +37,7 @@ const changeMessage: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
 function encode(value: PeerMessage<string>): Uint8Array {
   const out = new Writer()
   writePeerMessage(value, codec, out)
+  // `control` is the writer's buffer.
   return out.control.slice(0, out.length)
 }
 
@@ -52,12 +53,15 @@ test('membership change messages survive a round trip', () => {
 
 test('corrupt or truncated messages throw no error but Malformed', () => {
   fc.assert(
-    fc.property(changeMessage, fc.nat(), fc.nat(255), (value, at, byte) => {
-      const bytes = encode(value)
-      bytes[at % bytes.length] = byte
-      const truncated = bytes.subarray(0, at % bytes.length)
+    fc.property(changeMessage, fc.nat(), fc.nat(255), (value, anyNumber, byte) => {
+      // Damage the message in two ways at a random position: overwrite the byte there, or end the message there.
+      const corrupted = encode(value)
+      const position = anyNumber % corrupted.length
+      corrupted[position] = byte
+      const truncated = corrupted.subarray(0, position)
 
-      for (const damaged of [bytes, truncated]) {
+      // A damaged message may happen to be valid, so it need not throw at all.
+      for (const damaged of [corrupted, truncated]) {
         try {
           readPeerMessage(new Reader(damaged), codec)
         } catch (error) {

@@ -6,7 +6,9 @@ import type { NodeEvent, VirtualNode } from './virtual/virtual-node.ts'
 
 /** What the event loop needs from the simulated world. */
 interface EventLoopWorld<Simulated extends SimulatedNode> {
+  /** The simulated clock, with the callbacks that are due at later times. */
   readonly schedule: Schedule
+  /** Is told of every event that runs. */
   readonly trace: Trace
   /** Called after each event with the node that handled it. */
   readonly onEvent: ((node: VirtualNode<Simulated>) => void) | undefined
@@ -18,7 +20,8 @@ interface EventLoopWorld<Simulated extends SimulatedNode> {
  * Runs the events of simulated nodes. Each node handles one event at a time, in order of arrival. For example, if a
  * node needs 10 ms per event (`turnTime`), the events that arrive at 1, 2 and 3 ms run at 1, 11 and 21 ms.
  *
- * Each event is meant for one `life` of its node, which is one run of its process. It is dropped if that has ended.
+ * Each event is meant for one `life` of its node, which is one run of its process. It is dropped if that has ended,
+ * which `node.lives(life)` checks. A node handles no event before the time `busyUntil`, and queues them in `waiting`.
  */
 export class EventLoop<Simulated extends SimulatedNode> {
   private readonly world: EventLoopWorld<Simulated>
@@ -60,18 +63,24 @@ export class EventLoop<Simulated extends SimulatedNode> {
   private runQueuedEvent(node: VirtualNode<Simulated>, life: number): void {
     const { schedule } = this.world
     if (!node.lives(life)) return
+
     // The node may have become busy for longer since this call was scheduled.
     if (node.busyUntil <= schedule.now) {
       const next = node.waiting.shift()
       if (next !== undefined) this.runEvent(next)
     }
+
+    // Wake up again for the rest of the queue, unless the event has ended the process.
     if (node.waiting.length > 0 && node.lives(life)) schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
   }
 
-  /** Finishes an event: flushes the process for as long as it asks for that (`turnAsked`), and then calls `onEvent`. */
+  /**
+   * Ends a _turn_, which is the handling of one event. The node's process (`member`) may put off some work until then.
+   * It asks for a call of its `flush` method, which sets `turnAsked`. During that call, it may ask for another.
+   */
   endTurn(node: VirtualNode<Simulated>, life: number): void {
     while (node.turnAsked && node.lives(life)) {
-      // Throws if the process never stops asking.
+      // `goOn` counts the steps at this instant, and throws after too many. That stops a process that asks forever.
       this.world.schedule.goOn()
       node.turnAsked = false
       node.member?.flush()

@@ -5,6 +5,7 @@ import { statusText } from '../view/status-text.ts'
 
 // The playground tells the student how many more members may fail. `quorumStatusAt` counts the members that can work
 // `together`, and the number `needed` for a quorum. `press` performs an action on a member at a simulated time.
+// A page's `player` holds the recorded run (`record`), and the moment that is shown (`at`), in milliseconds.
 
 test.each([
   { down: [], text: '2 of these 5 may still fail.' },
@@ -43,6 +44,7 @@ test('members that are cut off do not count toward a quorum', async () => {
 })
 
 test('a Byzantine member does not count toward a quorum', async () => {
+  // This link opens a lesson's run at 200 ms. Of its four replicas, the primary is Byzantine.
   const { player } = await openRun('#s=a-lying-primary&t=200')
 
   expect(quorumStatusAt(player.record, 200)).toEqual({ members: 4, together: 3, needed: 3 })

@@ -92,7 +92,10 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
     // Step 3: stop if the quorum can do without this member.
     const health = await attempt(pod.health())
     if (signal.aborted) return
-    if (!(health instanceof CommandError) && !isNeeded(await stopRequestOf(pod, health, replicas))) return
+    if (!(health instanceof CommandError)) {
+      const request = await stopRequestOf(pod, health, replicas)
+      if (!isNeeded(request)) return
+    }
 
     // Step 4: if no majority is running, decide whether to wait for one.
     if (health instanceof CommandError || !health.reachesMajority) {
@@ -145,9 +148,10 @@ async function stopRequestOf(pod: Pod, { voters }: PodHealth, replicas: number |
 
 /** Says why the quorum depends on this pod, for the log. */
 function dependenceText(pod: Pod, { voters }: PodHealth): string {
-  const names = voters.flatMap(({ ordinal, isHealthy }) =>
+  const unhealthyPods = voters.flatMap(({ ordinal, isHealthy }) =>
     isHealthy || ordinal === undefined ? [] : pod.nameOf(ordinal),
   )
-  const cause = names.length === 0 ? 'other pods are joining or stopping' : `not healthy: ${names.join(', ')}`
+  const cause =
+    unhealthyPods.length === 0 ? 'other pods are joining or stopping' : `not healthy: ${unhealthyPods.join(', ')}`
   return `the quorum depends on it (${cause})`
 }

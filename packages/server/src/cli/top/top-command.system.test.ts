@@ -1,11 +1,14 @@
 import { expect, test, vi } from 'vitest'
 import { cellsOf, realMember } from '../../../test/fixtures/top/top-output.ts'
 
-// `synod top` shows an operator who causes the load on a real member. `runHere` runs a `synod` command in this process,
-// and returns its exit code and output.
+// `synod top` shows an operator who causes the load on a real member. `realMember` starts one, and gives a gRPC
+// `client`, and `synod`, which runs a command line against that member and returns its exit code and output.
 
 test('shows who lists all keys, the open watches and their traffic, and the stored bytes', async () => {
   const { synod, client } = await realMember()
+
+  // Cause three kinds of load: a watch, one put that it reports, and five listings. "0" is the character after "/", so
+  // the watch covers the prefix app/blobs/.
   const watch = client.stream('Watch/Watch')
   watch.send({ createRequest: { key: btoa('app/blobs/'), rangeEnd: btoa('app/blobs0') } })
   await watch.next()
@@ -18,7 +21,7 @@ test('shows who lists all keys, the open watches and their traffic, and the stor
 
   const { code, stdout } = await synod('top --sort bytes --seconds 60 --limit 3')
 
-  // Blank lines separate the tables.
+  // Blank lines separate the tables. The first lists the sources of load, and the last the stored bytes by prefix.
   const [heading, sources, ...others] = stdout.trimEnd().split('\n\n')
   expect(heading).toMatch(/^Load on 1 member in the last \d+ s \(--cluster asks all members\)\n.*open watches: 1$/)
   // The rates vary, so their columns are left out of the comparison.

@@ -9,9 +9,11 @@ import type { PresenceWatcher } from './leader-presence.ts'
 // The handlers of grpc.health.v1, gRPC's standard health check. A client asks about a service by name. Synod knows only
 // the empty name, which stands for the whole server. Unlike etcd, a member without a leader reports "not serving".
 
+/** The handlers need only one part of the server: `leader`, which tracks whether this member has a leader. */
 type Parts = Needs<'leader'>
 
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = enums['grpc.health.v1.HealthCheckResponse.ServingStatus']
+/** The gRPC status code NOT_FOUND. */
 const notFound = 5
 const unknownService = { code: notFound, message: 'unknown service' }
 
@@ -60,7 +62,7 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
     if (this.service === undefined) this.call.end()
   }
 
-  /** Sends the status if it has changed. `LeaderPresence` calls this periodically. */
+  /** Sends the status if it has changed. */
   poll(): void {
     const status = this.service === '' ? statusOf(this.etcd) : SERVICE_UNKNOWN
     if (status === this.lastSentStatus || !this.mayWrite) return

@@ -3,9 +3,12 @@ import { OrderedNetwork } from './ordered-network.ts'
 import { DuplicatingNetwork, MultisetNetwork, SetNetwork } from './set-networks.ts'
 import type { NetworkKind } from './system.ts'
 
-// Chooses the implementation for each kind of network that the model checker offers.
+// Chooses the implementation for each kind of network that the model checker offers. A state of the model checker is an
+// array of integers, called _slots_, and the network keeps the messages in flight in some of them.
+//
+// `pairs` is the number of ordered pairs of nodes, each of which is a possible sender and recipient.
 
-/** The number of integers that a network needs in each state, apart from the bit set of messages in flight. */
+/** The number of slots that a network needs in each state, apart from the bit set of messages in flight. */
 export function slotsOfNetwork(kind: NetworkKind, pairs: number): number {
   switch (kind) {
     case 'set':
@@ -20,7 +23,7 @@ export function slotsOfNetwork(kind: NetworkKind, pairs: number): number {
   }
 }
 
-/** `pairs` is the number of ordered pairs of nodes, each of which is a possible sender and recipient. */
+/** `layout` says which slots belong to the network, and `envelopes` describes the messages behind the IDs in them. */
 export function createNetwork(kind: NetworkKind, layout: Layout, envelopes: Envelopes, pairs: number): Network {
   switch (kind) {
     case 'set':

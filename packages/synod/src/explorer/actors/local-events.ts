@@ -15,8 +15,11 @@ export interface LimitedEvent<Message> {
 }
 
 /**
- * Lists the local events of a node with this image, in the order in which a search tries them. `renamings` has the
- * permutations of the node names for symmetry reduction, if that is used.
+ * Lists the local events of a node with this image, in the order in which a search tries them.
+ *
+ * `system` is the user's description of the nodes, whose `bounds` keep the search finite. `budget` has a counter
+ * for each kind of event that those bounds limit. `renamings` has the permutations of the node names, if the search
+ * merges states that differ only in those names (symmetry reduction).
  */
 export function listLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
   image: ImageOf<P>,
@@ -33,22 +36,29 @@ export function listLocalEvents<P extends Participant, Env extends EnvironmentOf
   const add = (event: NodeEvent<MessageOf<P>>, counter?: Counter): void => {
     events.push({ event, counter })
   }
-  // Asks the user's bound, and throws if its result is a promise or depends on the names of the nodes.
-  const mayFire = (timer: TimerName, state: StateOf<P>): boolean =>
-    fires === undefined ||
-    underAllRenamings('`fires`', renamings, (renamed) =>
-      notPromise(fires(renamed(timer), renamed(state)), 'the bound', 'fires'),
-    )
+  // With the function `fires`, the user may keep a timer from firing in some states. Its answer must not be a promise,
+  // and must be the same under every renaming of the nodes. Otherwise this throws.
+  const mayFire = (timer: TimerName, state: StateOf<P>): boolean => {
+    if (fires === undefined) return true
 
+    return underAllRenamings('`fires`', renamings, (renamed) => {
+      const answer = fires(renamed(timer), renamed(state))
+      return notPromise(answer, 'the bound', 'fires')
+    })
+  }
+
+  // A sync makes the records that the node has written durable.
   if (image.unsynced.length > 0) add({ type: 'sync' })
   for (const timer of image.timers) {
     if (mayFire(timer, image.state)) add({ type: 'timeout', timer }, budget.timer(timer))
   }
+  // An input is a client's call. The event names it by its index in `inputs`.
   for (const input of inputs.keys()) add({ type: 'input', input }, budget.input(input))
 
   if (budget.crash !== undefined) add({ type: 'crash' }, budget.crash)
-  // A search may damage one node's disk, once. Only that node has a journal, and only until then, so this event needs
-  // no counter.
+
+  // A search may damage one node's disk, once. Only that node's image has a `journal`, the list of records that can be
+  // lost, and only until the damage has happened. So this event needs no counter.
   if (image.journal !== undefined) {
     for (const lost of possibleLosses(image.journal.length, damage?.gaps === true)) add({ type: 'damage', ...lost })
   }

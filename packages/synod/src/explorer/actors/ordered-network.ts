@@ -6,14 +6,19 @@ import type { Envelopes, Layout, Network } from './network.ts'
 // sender and recipient.
 
 /**
- * A network with a FIFO queue for each pair of nodes. It uses no bit set. Each distinct queue is stored once, in
- * `queues`, and the pair's slot holds its ID. Adding or removing a message therefore replaces the ID.
+ * A network with a FIFO queue for each _pair_ of a sender and a recipient. Pairs are numbered from 0, and each has one
+ * slot in the state, beginning at `layout.firstSlot`.
+ *
+ * A slot cannot hold a whole queue, so it holds the queue's ID. For example, if the queue [7] has the ID 1 and [7, 9]
+ * has the ID 2, then sending envelope 9 changes the slot from 1 to 2. The queues themselves never change.
  */
 export class OrderedNetwork implements Network {
   readonly hasQueues = true
+  /** The number of pairs. */
   private readonly pairs: number
   private readonly layout: Layout
   private readonly envelopes: Envelopes
+  /** Stores each distinct queue once. `number(queue)` returns or assigns its ID, and `value(id)` returns the queue. */
   private readonly queues = new Interner<readonly number[]>()
   /** Caches the ID of a queue with one envelope appended. A lookup returns -1 if there is no entry yet. */
   private readonly appended = new PairMap()
@@ -28,6 +33,7 @@ export class OrderedNetwork implements Network {
     this.queues.number([])
   }
 
+  /** Writes the first envelope of each queue to `list`, and returns how many there are. */
   listDeliverable(state: Int32Array, list: number[]): number {
     let count = 0
     for (let pair = 0; pair < this.pairs; pair++) {
@@ -49,6 +55,7 @@ export class OrderedNetwork implements Network {
     return state
   }
 
+  /** For the queue, a delivery is the same as a loss: the message leaves it. */
   deliver(state: Int32Array, envelope: number): void {
     this.lose(state, envelope)
   }
@@ -61,6 +68,7 @@ export class OrderedNetwork implements Network {
     state[slot] = this.withoutFirst[queue]
   }
 
+  /** Empties the pair's queue. */
   losePair(state: Int32Array, pair: number): void {
     state[this.layout.firstSlot + pair] = 0
   }

@@ -15,7 +15,9 @@ export interface Published {
   readonly id: string
   readonly model: string
   readonly parameters: Readonly<Record<string, number | string>>
+  /** The publisher's description of the network, with words such as `ordered`, `duplicating` and `lossy`. */
   readonly network?: string
+  /** Begins with `full` if the publisher's search merged all states that differ only in node names. */
   readonly symmetry?: string
   /** The number of distinct states. */
   readonly distinct: number
@@ -39,9 +41,9 @@ const names: Readonly<Record<string, string>> = {
 
 /** Returns a row's state space, and the search options that its publisher used. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
-  // The model checker Stateright published this count for a search that stops early: at the first state that both
-  // violates the `always` properties and satisfies the `sometimes` properties. How many states the search has seen by
-  // then depends on the order in which it tries deliveries.
+  // The model checker Stateright published this count for a search that stops early (`stop: 'together'`). It stops at
+  // the first state that both violates the invariants (`always` properties) and reaches the goals (`sometimes`
+  // properties). How many states it has seen by then depends on the order in which it tries deliveries.
   if (row.id === 'stateright-single-copy-2c2s') {
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
     return { space: new ActorSpace(system), options: { stop: 'together' } }
@@ -56,8 +58,9 @@ export function publishedSpace(row: Published): { readonly space: Space; readonl
 }
 
 /**
- * Translates a row's parameters to the bounds of our catalogue. It covers all models at once. A parameter that the row
- * lacks becomes NaN, which does no harm, because each model reads only its own bounds.
+ * Translates a row's parameters to _bounds_, the numbers that configure a model in our catalogue. A bound that is
+ * a switch is 1 or 0. This covers all models at once. A parameter that the row lacks becomes NaN, which does no
+ * harm, because each model reads only its own bounds.
  */
 function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Published): Chosen {
   const integer = (name: string): number => Number(parameters[name])

@@ -9,20 +9,22 @@ import { search } from './search.ts'
 import { randomWalk } from './random-walk.ts'
 import { searchWithSleepSets } from './sleep-sets.ts'
 
-// A search whose allocations fail ends with a partial report, and does not throw.
+// A model checker's search whose allocations fail ends with a partial report, and does not throw. In a report, `states`
+// counts the states that were found, and `pending` those whose successors were not visited. A finding of the kind
+// `always` is a violated invariant.
 
 describe('running out of memory', () => {
   afterEach(() => void vi.unstubAllGlobals())
 
-  /** Makes the allocation of every `Int32Array` with more than `most` elements fail. */
-  function limitArrayLength(most: number): void {
-    const Narrow = new Proxy(Int32Array, {
-      construct(array, [length]: [number]) {
-        if (length > most) throw new RangeError('Array buffer allocation failed')
-        return new array(length)
+  /** Makes the allocation of every `Int32Array` with more than `lengthMax` elements fail. */
+  function limitArrayLength(lengthMax: number): void {
+    const LimitedInt32Array = new Proxy(Int32Array, {
+      construct(RealInt32Array, [length]: [number]) {
+        if (length > lengthMax) throw new RangeError('Array buffer allocation failed')
+        return new RealInt32Array(length)
       },
     })
-    vi.stubGlobal('Int32Array', Narrow)
+    vi.stubGlobal('Int32Array', LimitedInt32Array)
   }
 
   test.each<[string, (space: Space) => SearchReport]>([
@@ -31,6 +33,7 @@ describe('running out of memory', () => {
     ['with sleep sets', (space) => searchWithSleepSets(space)],
     ['at random', (space) => randomWalk(space, { walks: 100_000 })],
   ])('ends the search with a partial report, %s', (how, explore) => {
+    // A complete search of the Paxos model below finds this many states.
     const allStates = 16_668
     // This allows the search's chunks of 65,536 integers, but no table of visited states that could hold all states.
     limitArrayLength(65_536)

@@ -11,9 +11,13 @@ import { searchingWithSleepSets, searchWithSleepSets } from './sleep-sets.ts'
 
 // Tests of a search's limits. A search that reaches `maxStates`, or that its caller stops, must report that it is
 // incomplete, and must have checked every state that it counts. The number of properties is limited too.
+//
+// A `Space` is a model that is ready to be searched. In a search's report, a finding of the kind `always` is a violated
+// invariant, and its `path` has the events that lead there. Sleep sets let a search skip equivalent orders of events.
 
 describe('at the state limit', () => {
-  // This model is not linearizable. The violation is four events from the initial state.
+  // Two servers each keep their own copy of a register, which is not linearizable. The violation is four events from
+  // the initial state.
   const twoCopies = (): Space => new ActorSpace(singleCopyRegister({ clients: 2, servers: 2 }))
 
   test.each<[string, (maxStates: number) => SearchReport]>([

@@ -4,8 +4,11 @@ import { Meter } from '../limits.ts'
 import { CallSet } from './call-set.ts'
 import { Visited } from './visited.ts'
 
-// `Visited` is the set of configurations that a linearizability search has seen. A configuration is a state, a set of
-// completed calls, and a set of calls with an unknown outcome. `add` returns true for a new one.
+// A linearizability search _places_ a history's calls into an order, one by one. `Visited` is the set of configurations
+// that it has seen. A configuration is a state's ID, and two sets of the calls placed so far: the completed ones, and
+// those with an unknown outcome. `add(completed, hashOfCompleted, unknown, state)` returns true for a new one.
+//
+// The constructor takes the sizes of the two sets in 32-bit words, and a `Meter`, which here sets no limit on memory.
 //
 // Goal: the set is exact at any size (a JavaScript Set throws at 2^24 entries). Method: compare it with a Set of
 // strings while its tables grow, with forced hash collisions.
@@ -43,6 +46,8 @@ test('each configuration is added once, despite hash collisions and table growth
   expect(known.size).toBeGreaterThan(10_000)
 })
 
+// An unknown call that is not placed yet may still be placed later, or never. So a configuration that has placed fewer
+// of them has all the options of one that has placed more. It _subsumes_ that one, which need not be searched.
 test('a configuration is subsumed by one that has placed a subset of its unknown calls', () => {
   const completedWords = 1
   const unknownWords = 2

@@ -7,6 +7,8 @@ import { distorted, type Attack } from './attacks.ts'
 // of its attack.
 // Method: scripted runs. A string such as 'ab' lists replicas, and a is the first primary. `world.underWay` has the
 // messages in flight, `world.fire` fires a timer, and `tell` hands messages to a replica as if another had sent them.
+// `decidedOf` returns how far a replica has decided. No time passes, so a replica reports its progress and resends lost
+// messages only when a test fires its timer `status`.
 
 /**
  * Delivers all messages, but first lets the attack distort those that faulty replicas send to others. In this world, an
@@ -21,28 +23,37 @@ function deliverUnderAttack(world: PbftWorld, attack: Attack, liars: string): ((
       continue
     }
 
+    // Drop the honest message, and deliver what the attack makes of it instead.
     world.lose(next)
     const { env, options } = world.node(from)
-    const later = (_: number, id: string, late: Message): void => {
-      delayed.push(() => tell(world, from, id, late))
+    // The attack calls `later` to send a message after a delay. Here the test decides when that delay is over.
+    const later = (_delayMs: number, recipient: string, lateMessage: Message): void => {
+      delayed.push(() => tell(world, from, recipient, lateMessage))
     }
+    // Only other attacks use `received` and `lastExecuted`.
     const attacker = { env, options, replicas: world.ids, received: [], lastExecuted: 0, later }
+    // A bundle carries several messages, each of which is distorted separately.
     const parts = message.type === 'bundle' ? message.messages : [message]
     for (const part of parts) tell(world, from, to, ...distorted(attacker, attack, to, part))
   }
   return delayed
 }
 
+// Here an attacker vouches for a state that it has invented. A replica installs a snapshot for which two others vouch.
 test('wrong-state: two faulty replicas make a lagging one install a forged snapshot, but one cannot', () => {
   /** The digest of the true snapshot. */
   const digest = '1'.repeat(64)
   /** Returns the snapshot that d installs, after the others have decided two requests and compacted their logs. */
   const snapshotInstalledWithFaulty = (liars: string): unknown => {
     const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8, snapshotInterval: 2 })
+
+    // Without d, the others decide the requests x and y.
     for (const text of 'xy') {
       propose(world, 'a', text)
       world.deliverAll(({ to }) => to !== 'd')
     }
+
+    // They replace both requests with a snapshot, so d can catch up only by installing one.
     const index = 2
     for (const id of 'abc')
       world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership: pbft.state.membership, digest }, index))
@@ -90,6 +101,7 @@ test('slow: one faulty replica delays decisions while it is the primary, and two
   /** Returns how many of the attackers' delays pass before d decides a request in this view. */
   const delaysWithFaulty = (liars: string, view: number): number => {
     const world = pbftWorld('abcd')
+    // Each time that all replicas give up on their primary, they move on to the next view.
     for (let skipped = 0; skipped < view; skipped++) {
       for (const id of world.ids) world.ask(id, (pbft) => pbft.resign())
       world.deliverAll()

@@ -7,7 +7,8 @@ import { StakeWorld } from './stake-world.ts'
 // Goal: a validator that restarts, or returns after a long absence, signs nothing that it must not.
 // Method: validators in lockstep. `pass(n)` lets n slots go by, and an epoch has four slots. The option `nodes` runs
 // only some of the validators, and `slot` is the slot in which they start. In a node's state, `applied` is its current
-// chain, and `signed` has its own votes.
+// chain, and `signed` has its own votes. `ask(id, action)` runs an action as an event at that node, `fire` fires one of
+// its timers, and `underWay` has the messages in flight.
 
 test('a validator restarts after it has signed an invalid block, and restores each valid block once', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
@@ -18,8 +19,11 @@ test('a validator restarts after it has signed an invalid block, and restores ea
   const { producer } = head
   // This block has the same slot as its parent, which makes it invalid.
   const content = { ...head, parent: head.id }
-  const invalid = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
+  const chainId = state.ledger.chain
+  const signerOfProducer = world.signatures.port(producer)
+  const invalid = proofOfStakeBlocks.sign(chainId, content, signerOfProducer)
   world.ask(producer, (node) => {
+    // `take` handles a block that has arrived, and returns whether it was added to the node's tree of blocks.
     expect(node.take(invalid)).toBe(false)
     // The journal also gets a second copy of a valid block.
     node.env.persist({ type: 'block', block: head })
@@ -27,7 +31,7 @@ test('a validator restarts after it has signed an invalid block, and restores ea
 
   world.crash(producer)
   world.start(producer)
-  // `open` lists the blocks that are not final yet.
+  // `open` lists the blocks that are not final yet. The producer has the same ones as a, without any addition.
   expect(world.node(producer).state.open).toEqual(state.open)
 })
 
@@ -60,18 +64,21 @@ describe('pitfall N3: the signing guard', () => {
       world.start('a')
     }
 
-    // No node has evidence of conflicting votes.
+    // No node has evidence of conflicting votes (`proofs`), although the votes have finalized several epochs.
     for (const { state } of world.nodes) expect(state.proofs).toEqual({})
     expect(world.node('a').state.finalized.epoch).toBeGreaterThan(1)
   })
 })
 
 test('a validator that was offline neither votes nor proposes until it has the trusted checkpoint', () => {
+  // Two separate worlds share their signing keys. In the first, b, c and d build a chain without a.
   const signatures = new VirtualSignatures()
   const others = new StakeWorld(['a', 'b', 'c', 'd'], { nodes: ['b', 'c', 'd'], signatures })
   others.pass(40)
   const stateOfB = others.node('b').state
-  // a starts after 10 epochs. It has been away for more than `absenceMax`, so it needs a checkpoint to trust.
+
+  // In the second, a starts alone, 10 epochs late. After more than `absenceMax` epochs, signatures cannot prove which
+  // chain is the true one. So the operator must name a finalized block that a can trust, the checkpoint.
   const late = new StakeWorld(['a', 'b', 'c', 'd'], {
     nodes: ['a'],
     signatures,

@@ -11,7 +11,10 @@ import {
 } from '../../protocols/proof-of-work/index.ts'
 import { SimulatedMiner } from './simulated-miner.ts'
 
-/** Tries nonces until the block's hash meets its target, or until it misses it. */
+// A block has its proof of work if its hash is small enough for its _target_, so a larger target is easier to meet. The
+// field `bits` holds the target in a compact form. `targetOf` and `bitsOf` convert between the two.
+
+/** Tries nonces until the block's hash meets its target. With `meetsTarget: false`, until the hash misses it. */
 function mine(content: BlockContent, { meetsTarget }: { readonly meetsTarget: boolean }): Block {
   const target = present(targetOf(content.bits), 'a forged block has a target')
   for (let nonce = 0; ; nonce++) {
@@ -34,8 +37,11 @@ export class ForgingMiner extends SimulatedMiner {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
-    // At one in three of its periodic announcements of the head, it also sends a forged block.
-    if (timer !== 'head' || this.env.choose(3) > 0) return
+
+    // The timer `head` makes a miner announce its newest block. One time in three, this one also sends a forged block.
+    if (timer !== 'head') return
+    const sendsForgery = this.env.choose(3) === 0
+    if (!sendsForgery) return
 
     const block = this.forge()
     tellOthers(this, { type: 'blocks', blocks: [block], wanted: block.id })
@@ -59,6 +65,7 @@ export class ForgingMiner extends SimulatedMiner {
     const { chain, env, options } = this
     const head = present(chain.tree.get(chain.head), 'the head is in the tree')
     const target = present(targetOf(valid.bits), 'a candidate has a target')
+    // An account numbers its payments. `sequence` is the number of the last one, so the next must have `sequence + 1`.
     const { balance, sequence } = chain.ledger.account(env.self)
     const onlyPayment = (change: Partial<PaymentOrder>): Partial<BlockContent> => ({ payments: [this.payment(change)] })
     // If the limit on payments is high, a block that exceeds it would only slow down the run. In that case the entry
@@ -66,12 +73,15 @@ export class ForgingMiner extends SimulatedMiner {
     const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
 
     return [
-      // A target that is too easy or too hard, and a time that is too early.
+      // A target that is too easy or too hard.
       () => ({ bits: bitsOf(target * 2n) }),
       () => ({ bits: bitsOf(target / 2n) }),
+      // A time that is too early: it must be later than the median time of the last blocks.
       () => ({ time: medianTime(head, chain.tree) }),
-      // A time too far in the future. It is valid for the nodes whose clocks are ahead.
+      // A time, in seconds, just beyond the `aheadMax` milliseconds by which a block may be ahead of a node's clock. It
+      // is valid for the nodes whose clocks are ahead of this miner's.
       () => ({ time: Math.max(valid.time, Math.floor((env.date() + options.aheadMax) / 1000) + 1) }),
+      // An invalid name for the block's miner.
       () => ({ producer: 'not a name' }),
       // Too many payments, an unsigned one, and the same one twice.
       () => ({ payments: Array.from({ length: tooMany }, (_, i) => this.payment({ sequence: sequence + 1 + i })) }),
@@ -86,7 +96,7 @@ export class ForgingMiner extends SimulatedMiner {
     ]
   }
 
-  /** The miner's next payment to itself, with these changes. */
+  /** The miner's next payment to itself, with these changes. `expiry` is the last height at which it is valid. */
   private payment(change: Partial<PaymentOrder>): Payment {
     const { ledger } = this.chain
     const { self } = this.env

@@ -89,7 +89,9 @@ export class GracefulStop {
     const { leadership, requests } = this.parts
     const { hooks, state } = this.core
 
+    // Through a hook, the application may report requests of its own.
     const hasRequests = requests.areOutstanding || hooks.hasRequests?.() === true
+    // `allows.stopping` is false while committed entries are still being applied.
     return !leadership.needsSuccessor && !hasRequests && state.allows.stopping
   }
 
@@ -105,6 +107,7 @@ export class GracefulStop {
       const watermarks = this.parts.watermarks()
       if (watermarks === undefined) return done()
 
+      // Report the final position to the peers, and save it on this member's disk.
       watermarks.report()
       watermarks.save(done)
     })

@@ -33,9 +33,9 @@ export function produce(node: Node, slot: number): void {
   const isOwnTurn = slot > parent.block.slot && producerOf(slot, parent) === env.self
   if (!isOwnTurn || hasSigned(state, slot)) return
 
-  // If the head is below our lock, we must not build on it. That happens when our own last block, which set the lock,
-  // is not in our tree: it is still waiting for the disk, or it was dropped as too early after the clock was set back.
-  // Publish that block again instead.
+  // If the head's branch is proposed less far than our lock, rule 2 forbids building on it. That happens when our own
+  // last block, which set the lock, is not in our tree: it is still waiting for the disk, or was dropped as too early
+  // after the clock was set back. Publish that block again instead.
   if (compareLocks(parent, lockOf(state)) < 0) {
     publish(node, state.produced.block)
     return
@@ -47,6 +47,7 @@ export function produce(node: Node, slot: number): void {
     slot,
     confirmsFrom: firstHeightToConfirm(node, parent, slot),
     payments: state.pool.payments.slice(0, options.paymentsMax),
+    // The pending votes in the election of the producers.
     choices: choicesForNextBlock(node),
     // The evidence against producers that signed two blocks for one slot, unless the branch has already barred them.
     equivocations: Object.values(state.equivocations).filter(({ producer }) => !parent.barred.includes(producer)),
@@ -75,12 +76,17 @@ function firstHeightToConfirm(node: Node, parent: Entry, slot: number): number {
   // `parent.last` has each producer's latest block in the branch. Ours may be one that the journal lacks, for example
   // after a disk was replaced, so take the higher of the two.
   const highestSigned = Math.max(state.produced.height, parent.last[env.self]?.height ?? 0)
+  // By rule 1, we may confirm only from the next height on.
   const lowestAllowed = confirmableFrom(highestSigned)
 
-  // Do not confirm blocks that seem very old, because the real reason may be that our clock is far ahead. In that case,
-  // the others ignore our new block until its slot comes. Suppose that its confirmations made some block proposed. That
-  // would raise our lock above every branch that the others have, so we could build on none of them until then. A chain
-  // that needs our confirmations would halt.
+  // Do not confirm blocks that seem very old, because the real reason may be that our clock is far ahead. This could
+  // then happen:
+  //
+  // 1. The others ignore our new block until its slot comes.
+  // 2. Its confirmations make some block proposed, but only for us. That raises our lock above all their branches.
+  // 3. Until that slot, we can build on none of those branches, and a chain that needs our confirmations halts.
+  //
+  // So walk back from the parent, and stop at the first block that is too old. The `schedule` lists one round's turns.
   const oldestSlot = slot - roundsConfirmed * parent.schedule.length
   for (const { block, height } of chain.tree.ancestry(parent.block.id)) {
     if (height < lowestAllowed) break

@@ -66,6 +66,9 @@ import { continueTransfer, endTransfer, transfer } from './transfer.ts'
  * `MultiPaxosEnvironment`. The constructor throws a `RangeError` if the options are invalid.
  *
  * It only routes each event to its rule in the neighboring files. `LogEngine` documents the methods.
+ *
+ * A _slot_ is like a log index in Raft, and a ballot's _round_ like a term. `state.promised` is the highest ballot that
+ * this member has promised. The _host_ is the program that runs this class, and that keeps its records in a journal.
  */
 export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>, MultiPaxosContext {
   state: MultiPaxosState = initialState()
@@ -105,9 +108,11 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { state, options } = this
     restore(state, record)
 
-    // The host may read the membership before it calls `start`, so it is updated after every record. Like `start`, this
-    // goes only by the decided slots, of which the journal says that `claimed` is the last. The journal may also hold a
-    // membership from a later slot. If the host saw that one first, `start` would seem to remove the members it added.
+    // The host may read the membership before it calls `start`, so it is updated after every record. Only decided slots
+    // count: those in the snapshot, and those up to `claimed`, the last slot that the journal says is decided.
+    //
+    // The journal may also hold a membership from a later slot, which adds a member. `start` ignores that one. If the
+    // host saw it here, `start` would seem to remove the new member again.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)

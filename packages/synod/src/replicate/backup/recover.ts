@@ -1,13 +1,13 @@
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { present } from '../../core/index.ts'
+import { present, type SnapshotSource } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { lockDirectory, NodeDisk } from '../../runtime/index.ts'
 import { checkKind } from '../kind-marker.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { writeBackup } from './backup-file.ts'
 import { Recovery, type DirectoryBackup } from './log-replay.ts'
-import { copyStorageFiles, memberIn } from './stopped-member.ts'
+import { copyStorageFiles, memberIn, type StoppedMember } from './stopped-member.ts'
 
 /** Options for `backupFromDirectory`. The stopped member's options for `replicate` will do. */
 export interface DirectoryBackupOptions<State, Command, Result, Piece, Effect> extends Pick<
@@ -34,36 +34,63 @@ export async function recover<State, Command, Result, Piece, Effect>(
 ): Promise<DirectoryBackup> {
   const member = await memberIn(options.data)
   const code = new MachineCode(options.machine)
+  // Throw if the directory was written by another kind of machine.
   checkKind(options.data, await readdir(options.data), code)
 
   const lock = await lockDirectory(options.data)
-  let recovery: Recovery | undefined
   let result: DirectoryBackup | undefined
   try {
-    // `writeBackup` provides a scratch directory, and expects a source of the backup's bytes in return. It closes that
-    // source when it is done, which closes the machine.
+    // `writeBackup` provides a scratch directory, and expects a source of the backup's bytes in return.
     await writeBackup(file, async (scratch) => {
-      const copy = join(scratch, 'data')
-      await copyStorageFiles(options.data, copy, resolve(scratch))
-      const disk = new NodeDisk(copy, enter)
-      try {
-        recovery = new Recovery(options.data, copy, disk, member, code)
-        result = await recovery.rebuild(options.skipDamaged ?? false)
-        // Given a directory, the machine compacts its database there first. That is left out with `skipDamaged`,
-        // because SQLite may be unable to compact a damaged database.
-        const compactIn = options.skipDamaged === true ? undefined : scratch
-        const source = recovery.machine.backup(compactIn)
-        return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
-      } catch (error) {
-        recovery?.machine.close()
-        throw error
-      } finally {
-        await disk.close()
-      }
+      const rebuilt = await rebuildState(options, member, code, scratch)
+      result = rebuilt.result
+      return rebuilt.source
     })
   } finally {
     lock.release()
   }
 
   return present(result, 'the state was rebuilt')
+}
+
+interface RebuiltState {
+  /** The description of the backup, for the user. */
+  readonly result: DirectoryBackup
+  /** The backup's bytes. Closing this source closes the machine that holds the state. */
+  readonly source: SnapshotSource
+}
+
+/** Copies the machine's files into `scratch`, and replays the stopped member's snapshot and log on those copies. */
+async function rebuildState(
+  { data, skipDamaged }: { readonly data: string; readonly skipDamaged?: boolean },
+  member: StoppedMember,
+  code: MachineCode,
+  scratch: string,
+): Promise<RebuiltState> {
+  const copy = join(scratch, 'data')
+  // The scratch directory may be inside the data directory, and must not be copied into itself.
+  const excluded = resolve(scratch)
+  await copyStorageFiles(data, copy, excluded)
+
+  const disk = new NodeDisk(copy, enter)
+  let recovery: Recovery | undefined
+  try {
+    recovery = new Recovery(data, copy, disk, member, code)
+    const result = await recovery.rebuild(skipDamaged ?? false)
+
+    // Given a directory, the machine compacts its database there first. That is left out with `skipDamaged`, because
+    // SQLite may be unable to compact a damaged database.
+    const compactIn = skipDamaged === true ? undefined : scratch
+    const bytes = recovery.machine.backup(compactIn)
+    const source: SnapshotSource = {
+      next: (isBorrowed) => bytes.next(isBorrowed),
+      close: () => recovery?.machine.close(),
+    }
+    return { result, source }
+  } catch (error) {
+    recovery?.machine.close()
+    throw error
+  } finally {
+    await disk.close()
+  }
 }

@@ -11,12 +11,16 @@ import { checkedCommand, ownUseOf } from './code-check.ts'
 // deployment, the two may have different code. These tests check that the leader refuses the call if its code would
 // ignore a field of the input that the sender's code uses, and runs it if only the logic differs.
 
+/** The command's input. The tests' functions only pass its fields on, so their types do not matter. */
 type Order = Record<string, never>
 
 /** One deployment's code for the command `order`. */
 interface Code {
+  /** Validates the input. By default, Zod and Valibot remove the fields that a schema does not declare. */
   readonly schema?: InputSchema
+  /** The command's function. It is never called here: the check only looks for field names in its source text. */
   readonly run?: (state: never, order: Order) => unknown
+  /** The version that the developer has declared for the state machine. */
   readonly version?: number
 }
 
@@ -24,7 +28,10 @@ function handlersOf({ schema, run = (_, order) => order, version = 1 }: Code): H
   return new Handlers({ commands: { order: run }, inputs: schema && { order: schema } }, version)
 }
 
-/** Returns the input with which the leader runs the call, or the message of its refusal. */
+/**
+ * Forwards a call of `order` from a member with the code `sender` to a leader with the code `leader`. Returns the input
+ * with which the leader would run the call, or the message of its refusal.
+ */
 async function forward(input: unknown, sender: Code, leader: Code | Handlers): Promise<unknown> {
   const senderHandlers = handlersOf(sender)
   const { value } = await validated('order', sender.schema, input)
@@ -167,7 +174,8 @@ test('a command that the leader lacks is refused, unless a later version has rem
   expect(await forward(order, sender, leaderAtLaterVersion)).toEqual(order)
 })
 
-// If the developer has declared a new version, the machine's option `rollout` applies, so no fields are compared.
+// If the developer has declared a new version, the machine's option `rollout` says which commands are safe during the
+// deployment. This check then compares no fields, and so lets `note` pass, although the leader's schema lacks it.
 test('between versions, `rollout` decides which fields may be sent', async () => {
   expect(await forward(order, { schema: noted, version: 2 }, { schema: item })).toEqual(order)
 })

@@ -55,6 +55,7 @@ export class Executor {
   private readonly alarm: Alarm
   private waiting = new Queue<Job>()
   private readonly chain: RunChain
+  /** A _stamp_ is a unique number for the state after a run. This is the last one that was handed out. */
   private lastStamp: number
   /** While runs are in flight, no speculation begins before this time. See `pauseFactor`. */
   private pausedUntil = 0
@@ -69,7 +70,9 @@ export class Executor {
     this.chain = new RunChain({
       member,
       machine: parts.machine,
+      // After a break, the chain hands back the jobs that must start again.
       restart: (jobs) => this.queueFirst(jobs),
+      // An operation in flight was applied or has failed, so there may be capacity for the next.
       landed: this.checkWaitingSoon,
     })
     this.id = firstStampFrom(host.seed())
@@ -163,6 +166,7 @@ export class Executor {
   /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
   private startJobs(speculation: Speculation): void {
     const { member } = this
+    // This collects the runs that are in flight, so that each new job can take them into account.
     const uncommitted = new Uncommitted()
     const turn = { state: this.parts.machine.state, uncommitted, speculation, member }
 
@@ -201,6 +205,7 @@ export class Executor {
 
   // Giving up
 
+  /** Drops the jobs at the front of the queue whose deadline (`until`) has passed. */
   private dropOverdue(now: number): void {
     while (this.waiting.first !== undefined && this.waiting.first.until <= now) this.waiting.shift()?.dropped(overdue())
   }
@@ -209,7 +214,7 @@ export class Executor {
     for (let job = this.waiting.shift(); job !== undefined; job = this.waiting.shift()) job.dropped(reason)
   }
 
-  /** Drops all jobs after the member has stopped, because the flights may never get a response. */
+  /** Drops all jobs after the member has stopped, because the operations in flight may never get a response. */
   private end(): void {
     const stopped = new Unknown('this member has stopped', { code: 'stopping' })
 

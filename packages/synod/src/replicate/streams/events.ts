@@ -18,7 +18,9 @@ interface EventsParts {
   /** The underlying member, whose status and health the events describe. */
   readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
   readonly state: ReplicaState
+  /** `obstacle` is a text that says why calls must wait. */
   readonly transitions: Pick<Transitions, 'obstacle'>
+  /** `events` describes the cluster's version of the user's state machine. */
   readonly versionSwitch: Pick<VersionSwitch, 'events'>
   readonly signals: Signals
 }
@@ -29,6 +31,7 @@ interface EventsParts {
  */
 export class Events {
   private readonly parts: EventsParts
+  /** `alarm.soon` schedules a call of `update`. */
   private readonly alarm: Alarm
   /** For ordinary readers, who get only the leader and this member's readiness. */
   private readonly feed = new Feed<ReplicatedEvent>()
@@ -88,12 +91,17 @@ export class Events {
     }
 
     const readiness = this.readinessCheck.update({ isStarting: this.readiness === undefined })
-    if (readiness !== undefined && readiness.type !== this.readiness?.type) this.addToBothFeeds(readiness)
-    this.readiness = readiness ?? this.readiness
+    // Without a result, the last readiness still holds. Only a change of its type is an event.
+    if (readiness !== undefined) {
+      if (readiness.type !== this.readiness?.type) this.addToBothFeeds(readiness)
+      this.readiness = readiness
+    }
 
     // A member that is still catching up passes through old versions of the machine, which must not be reported.
     const hasCaughtUp = this.readiness !== undefined || this.awaitsMigration
-    this.reportChangedFacts([this.toleranceEvent(), ...(hasCaughtUp ? versionSwitch.events : [])])
+    const toleranceEvent = this.toleranceEvent()
+    const versionEvents = hasCaughtUp ? versionSwitch.events : []
+    this.reportChangedFacts([toleranceEvent, ...versionEvents])
   }
 
   private addToBothFeeds(event: ReplicatedEvent): void {

@@ -6,7 +6,8 @@ import type { Fault, FaultType } from './faults.ts'
 // Chooses the target, the duration and the strength of one fault, whose type and time are given.
 //
 // Most times are multiples of `pace`, which is close to the protocol's timeouts. From a random stream, `between` draws
-// a real number, `within` an integer, and `exponential` a positive number with mean 1.
+// a real number, `within` an integer, `choose` an integer below a limit, and `exponential` a positive number with mean
+// 1. `chance` returns true with the given probability.
 
 /** What a single fault depends on. */
 interface FaultContext {
@@ -14,7 +15,7 @@ interface FaultContext {
   readonly nodes: readonly NodeId[]
   /** The nodes that a fault of this type may hit. */
   readonly candidates: readonly NodeId[]
-  /** The nodes that may lose durable data. A blackout spares their power. */
+  /** The nodes that may lose durable data. A blackout, which cuts the power of all others, only kills their process. */
   readonly frail: readonly NodeId[]
   readonly pace: Milliseconds
 }
@@ -30,9 +31,10 @@ export function drawFault(
   const period = { at, for: Math.round(pace * (0.1 + 3 * exponential(stream))) }
   const node = pick(stream, candidates)
   const onNode = { ...period, node }
-  const onSomeLinks = (fault: (links: readonly string[]) => Fault): Fault[] => {
+  // Draws the links first, and then lets `faultOn` draw the rest of the fault, unless there is no link to hit.
+  const onSomeLinks = (faultOn: (links: readonly string[]) => Fault): Fault[] => {
     const links = drawLinks(stream, nodes)
-    return links.length === 0 ? [] : [fault(links)]
+    return links.length === 0 ? [] : [faultOn(links)]
   }
 
   switch (type) {
@@ -44,6 +46,7 @@ export function drawFault(
     case 'loss':
     case 'duplication':
     case 'corruption':
+      // Between 1 and 40 % of the messages are affected.
       return onSomeLinks((links) => ({ type, ...period, share: Math.round(between(stream, 1, 40)) / 100, links }))
     case 'reordering':
       return onSomeLinks((links) => ({ type, ...period, links }))
@@ -55,6 +58,7 @@ export function drawFault(
         links,
       }))
     case 'flapping':
+      // The connections are reset again and again, at the interval `every`.
       return onSomeLinks((links) => ({
         type,
         ...period,
@@ -62,24 +66,30 @@ export function drawFault(
         links,
       }))
     case 'drift':
+      // The clock runs at 0.8 to 1.25 times its normal speed, rounded to three decimals.
       return [{ type, ...onNode, rate: Math.round(1000 * between(stream, 0.8, 1.25)) / 1000 }]
     case 'jump':
+      // The clock jumps forward, which has no duration.
       return [{ type, at, node, by: Math.round(pace * between(stream, 0.1, 5)) }]
     case 'slow':
+      // The process needs `turn` milliseconds for each event.
       return [{ type, ...onNode, turn: roundUpToTenth(pace * between(stream, 0.001, 0.01)) }]
     case 'powerCut':
+      // The power fails after this many further disk operations, or at once if that number is 0.
       return [{ type, ...onNode, operations: chance(stream, 0.7) ? within(stream, 1, 12) : 0 }]
     case 'bitFlip':
       return [{ type, ...onNode, flips: within(stream, 1, 8) }]
     case 'unreadable':
       return [{ type, ...onNode, blocks: within(stream, 1, 3) }]
     case 'fullDisk':
+      // Only `spare` bytes are free.
       return [{ type, ...onNode, spare: choose(stream, 20_000) }]
     case 'slowDisk':
       return [{ type, ...onNode, syncTime: roundUpToTenth(pace * between(stream, 0.02, 2)) }]
     case 'blackout':
       return [{ type, ...period, except: frail }]
     case 'revert':
+      // The disk is copied. After at least `age` milliseconds, the node crashes, and restarts on that old copy.
       return [{ type, ...onNode, age: Math.round(pace * 8 * exponential(stream)) }]
     case 'truncation':
     case 'stall':

@@ -42,6 +42,7 @@ describe('a member', () => {
       cluster.schedule.after(30, () => cluster.start(node.id))
     }
 
+    // Keep writing, so that snapshots become due. A write may time out, because members go down meanwhile.
     for (let value = 1; value <= 400; value++) {
       const writer = cluster.members.find((id) => cluster.member(id)?.phase === 'running') ?? 'a'
       if (cluster.member(writer) !== undefined) cluster.put(writer, value, 300)
@@ -64,7 +65,7 @@ describe('disk faults', () => {
     cluster.run(100)
     cluster.kill(victim)
 
-    // Damage the inside of a record that has intact records after it.
+    // Damage four bytes shortly after the start of a record. It is 70 % into the journal, so intact records follow it.
     const journal = cluster.node(victim).disk.files.get('journal-0000000001')?.bytes ?? new Uint8Array(0)
     const damage = { offset: recordOffsetAt(journal, 0.7) + 60, bytes: 4 }
     cluster.node(victim).disk.corrupt('journal-0000000001', damage.offset, damage.bytes)
@@ -106,6 +107,7 @@ describe('disk faults', () => {
     const [victim = 'b'] = cluster.followers()
     cluster.run(200)
 
+    // The 200 writes have led to a snapshot. Damage some bytes inside its file while the member is down.
     cluster.kill(victim)
     const snapshot = [...cluster.node(victim).disk.files.keys()].find((name) => /^snapshot-\d/.test(name)) ?? ''
     const damage = { offset: 60, bytes: 8 }

@@ -15,7 +15,7 @@ import type { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `putsAt(member, from, to)` appends a range of them. A membership change that succeeds
 // returns its log `index`. `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true
-// in that time.
+// in that time. `startWithFiveWrites` starts the members a, b and c, and appends 1 to 5.
 
 /** Adds and starts a member, and waits until it knows that it is a voter. The other members need not catch up. */
 function addVoterWhileOneIsDown(cluster: TallyCluster, id: NodeId): void {
@@ -31,7 +31,7 @@ describe('pitfall E10: the set of peers', () => {
     const cluster = startWithFiveWrites()
     addVoterAndWait(cluster, 'd')
 
-    // While it is down, all other members are replaced.
+    // While d is down, all other members are replaced.
     cluster.kill('d')
     cluster.putsAt('a', 6, 20)
     const replacements = [
@@ -47,6 +47,7 @@ describe('pitfall E10: the set of peers', () => {
     }
     expect(cluster.put('e', 1000)).toBeTypeOf('number')
 
+    // d still believes that its peers are a, b and c. It can catch up only if it responds to e, f and g.
     cluster.start('d')
     expect(cluster.run(10_000, () => cluster.present('d').applied >= cluster.present('e').applied)).toBe(true)
     expect(votersAt(cluster, 'd')).toEqual(['d', 'e', 'f', 'g'])
@@ -57,7 +58,8 @@ describe('pitfall E10: the set of peers', () => {
     const cluster = startWithFiveWrites()
     const [away = 'b'] = cluster.followers()
 
-    // The member goes down after d was added, but before d has started and published its disk ID.
+    // A new voter begins as a learner. Once it runs, it publishes its disk's random ID in the membership. The member
+    // `away` goes down before that, so it knows d only as a learner without a disk ID.
     cluster.change('a', addVoter('d'))
     cluster.run(100)
     cluster.kill(away)
@@ -70,6 +72,7 @@ describe('pitfall E10: the set of peers', () => {
     cluster.present(leader).transfer('d')
     expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
 
+    // The returning member must accept d as its leader all the same.
     cluster.start(away)
     expect(cluster.run(5_000, () => cluster.present(away).status.leader === 'd' && haveAllCaughtUp(cluster))).toBe(true)
   })

@@ -10,6 +10,7 @@ const shownMax = 100_000
 /** At most this many bytes of a binary value are shown. */
 const hexMax = 1024
 
+/** Highlights the syntax of JSON or YAML, and cuts the text off after `shownMax` characters. */
 function colored(shown: string): (JSX.Element | string)[] {
   return tokensOf(shown, shownMax).map(({ text, kind }) =>
     kind === undefined ? text : <span data-token={kind}>{text}</span>,
@@ -21,12 +22,14 @@ export function Value({ value }: { readonly value: Base64 }): JSX.Element {
   return useMemo(() => {
     const bytes = bytesOf(value)
     const text = valueText(bytes)
-    const shown = text === undefined ? hexRows(bytes.subarray(0, hexMax)) : readable(text)
+    const isBinary = text === undefined
+    // `readable` pretty-prints compact JSON, and escapes the characters that would change the direction of the text.
+    const shown = isBinary ? hexRows(bytes.subarray(0, hexMax)) : readable(text)
 
     return (
       <>
         <pre class={value === '' ? 'value soft' : 'value'}>{value === '' ? 'empty' : colored(shown)}</pre>
-        {text === undefined && (
+        {isBinary && (
           <p class="summary">
             This value is binary.{bytes.length > hexMax && ` These are its first ${number(hexMax)} bytes.`}
           </p>

@@ -18,21 +18,30 @@ const drawsMax = 7
 export function Lottery(props: PictureProps): JSX.Element {
   const { record, part } = props
 
-  // `chainAt` returns only the newest blocks. So take the genesis block from when the first member started.
-  const firstState = record.samples(record.members[0] ?? '').find(({ look }) => look !== undefined)
-  const [genesis] = chainAt<Block, Branch>({ record, at: firstState?.at ?? 0 })
+  // `chainAt` returns only the newest blocks as of a given moment, oldest first. To get the genesis block, ask
+  // for the moment when the first member started: its first recorded state (sample) with anything to show (`look`).
+  const samplesOfFirstMember = record.samples(record.members[0] ?? '')
+  const startedAt = samplesOfFirstMember.find(({ look }) => look !== undefined)?.at ?? 0
+  const [genesis] = chainAt<Block, Branch>({ record, at: startedAt })
   if (genesis === undefined) return <p>No validator is running.</p>
 
   const { stakes, block } = genesis
   const holders = Object.keys(stakes).toSorted()
   const total = stakeOf(stakes)
-  const tipSlot = chainAt<Block, Branch>(props).at(-1)?.block.slot ?? 0
+
+  // Show the last few slots up to that of the newest block, at the moment that the page displays.
+  const newestSlot = chainAt<Block, Branch>(props).at(-1)?.block.slot ?? 0
+  const shownSlots = Array.from({ length: newestSlot }, (_, i) => i + 1).slice(-drawsMax)
 
   // The tickets are numbered from 0, and each holder has a consecutive range of them.
   const ticketRange = (id: NodeId): string => {
-    const first = stakeOf(stakes, holders.slice(0, holders.indexOf(id)))
-    return `${first}–${first + stakeOf(stakes, [id]) - 1}`
+    const earlierHolders = holders.slice(0, holders.indexOf(id))
+    const first = stakeOf(stakes, earlierHolders)
+    const count = stakeOf(stakes, [id])
+    return `${first}–${first + count - 1}`
   }
+
+  // A draw is a bar of all tickets, with a marker at the one that was drawn. That ticket's holder wins the slot.
   const renderDraw = (slot: number): JSX.Element => {
     const ticket = ticketOf(block.id, slot, total)
     const winner = leaderOf(block.id, slot, stakes) ?? ''
@@ -55,9 +64,7 @@ export function Lottery(props: PictureProps): JSX.Element {
         <b>tickets</b>
         <StakeBar stakes={stakes} holders={holders} label={ticketRange} />
       </div>
-      {Array.from({ length: tipSlot }, (_, i) => i + 1)
-        .slice(-drawsMax)
-        .map(renderDraw)}
+      {shownSlots.map(renderDraw)}
     </>
   )
 }

@@ -16,6 +16,8 @@ export interface InboxReader {
 /**
  * The kernel's receive buffer of a simulated socket. It holds the segments that have arrived, and hands them to the
  * socket in order. Each read is an event of the socket's process, so nothing is read while that is paused.
+ *
+ * A `Segment` is a `Buffer` of data, or one of two strings: `'fin'` for the end of the data, and `'rst'` for a reset.
  */
 export class Inbox {
   /** False while the stream's buffer is full, because the program is not reading. */
@@ -46,6 +48,7 @@ export class Inbox {
     this.scheduleRead()
   }
 
+  /** Whether a fault is making the process's machine read slowly. */
   private get isSlow(): boolean {
     return this.process.host.slowReads > 0
   }
@@ -62,7 +65,8 @@ export class Inbox {
     this.isReadScheduled = false
     if (this.reader.isClosed()) return
 
-    const segment = this.takeData(this.isSlow ? slowRead.bytes : readBytes) ?? this.segments.shift()
+    const data = this.takeData(this.isSlow ? slowRead.bytes : readBytes)
+    const segment = data ?? this.segments.shift()
     if (segment !== undefined) this.reader.read(segment)
 
     this.scheduleRead()
@@ -74,15 +78,19 @@ export class Inbox {
     const parts: Buffer[] = []
     let left = bytesMax
 
-    // Data segments are buffers, and FIN and RST are strings, at which the loop stops.
-    for (let next = segments[0]; typeof next === 'object' && left > 0; next = segments[0]) {
+    while (left > 0) {
+      const next = segments[0]
+      if (next === undefined || next === 'fin' || next === 'rst') break
+
       if (next.length > left) {
+        // Only the start of this segment fits. The rest stays at the front, for the next read.
         parts.push(next.subarray(0, left))
         segments[0] = next.subarray(left)
-      } else {
-        parts.push(next)
-        segments.shift()
+        break
       }
+
+      parts.push(next)
+      segments.shift()
       left -= next.length
     }
 

@@ -18,9 +18,14 @@ import { endingText, eventsText, fullTimelineText, violationText } from '../time
 
 /** The result of a campaign of `synod simulate`, which runs a range of seeds. */
 export interface CampaignResult {
+  /** The totals over all runs, such as the number of seeds, and the faults and checks that they have exercised. */
   readonly coverage: Coverage
+  /** The other facts about the campaign that the summary shows. */
   readonly info: CampaignInfo
-  /** The lowest seed that failed. Undefined if all have passed. */
+  /**
+   * The lowest seed that failed, with the run's `result`. If the seed has crashed its thread, there is no result,
+   * and `death` gives the reason. Undefined if all seeds have passed.
+   */
   readonly finding: Finding | undefined
   /** That seed's run, reduced to its essential faults. Undefined if no seed failed, or if it crashed its thread. */
   readonly saved: SavedFailure | undefined
@@ -59,7 +64,9 @@ function reportSuccess({ argument }: Protocol, options: SimulateOptions, { cover
   if (options.verbose === true) printLine(summaryText(coverage, info))
   else printLine(`${runsText(coverage, info)}\n\n${faultsText(coverage)}\n\n${checksText(coverage, argument)}\n`)
 
+  // `argument` is what the user has typed to select the protocol: a built-in name, or the path of a file.
   const isBuiltIn = !isFile(argument)
+  // Warn if the faults rarely hit while the protocol was at work, because such runs test little.
   const warning = overlapWarning(coverage, isBuiltIn)
   if (warning !== undefined) printLine(`${warning}\n`)
 

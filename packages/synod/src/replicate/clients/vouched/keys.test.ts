@@ -3,6 +3,10 @@ import { expect, test } from 'vitest'
 import { connect } from '../connect.ts'
 import type { ClientSigning } from './keys.ts'
 
+// A client of a PBFT cluster trusts no single member. Its option `signing` has the client's own private `key`, and the
+// `publicKeys` of all members, of which such a cluster has at least four. These tests check that `connect` refuses
+// invalid settings. Nothing listens at the addresses.
+
 const encodings = {
   publicKeyEncoding: { type: 'spki', format: 'pem' },
   privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
