@@ -42,13 +42,15 @@ test('the members of a subject have their released names', () => {
 
   for (const member of [raft, multiPaxos, pbft]) {
     expect(member).toBeInstanceOf(Member)
-    // The values are those of a healthy member. What matters is that the old names can still be read.
+    // The values are those of a healthy member. What matters is that the old names can still be read. Today,
+    // `stranded` is called `unrepairable`, `departing` is `isRemoved`, and `hasRoom` is `hasSpace`.
     expect(member?.standing.stranded).toBe(false)
     expect(member?.departing).toBe(false)
     expect(member?.hasRoom()).toBe(true)
     expect(member?.applyLoop.applied).toBeGreaterThan(0)
   }
 
+  // Today, `parting` is called `removedPeers`.
   expect(raft?.engine.standing.parting).toEqual([])
   expect(multiPaxos?.engine.standing.parting).toEqual([])
   // `witnesses` is f + 1, and four replicas tolerate one fault.
@@ -56,7 +58,8 @@ test('the members of a subject have their released names', () => {
 })
 
 test('the engines of a model have their released names', () => {
-  // The engines are only constructed, so incomplete bounds and a stub of their environment are enough.
+  // Bounds limit the model checker's search. Nothing is searched here, and the engines are only constructed. So
+  // arbitrary, incomplete bounds and a stub of the environment are enough.
   const bounds = { servers: 3, rounds: 1, alpha: 2, proposals: 1, reads: 0, change: 0, begin: 0 }
   const env = { self: 'a' } as never
 

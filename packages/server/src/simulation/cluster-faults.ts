@@ -5,7 +5,13 @@ import { retransmissionMs } from './os/network.ts'
 import type { Route } from './os/network.ts'
 
 // The faults that need the `Operator`, which does what a cluster's human operator does: compactions, replacements of
-// members, and restores from a backup. `faultKinds` lists them together with all other faults.
+// members, and restores from a backup.
+//
+// A fault's `begin` starts it on the machine `target`, and returns the function that ends it. The other fields mean:
+//
+// - `sequence: 'extra'`: the fault begins at random times, but is off by default.
+// - `lingers`: its effects go on after it is ended, until it calls `markEffectsOver`.
+// - `hidesEnd`: the run's timeline gets no line for its end.
 
 /** Cuts clients off from the members for a while, and then compacts the history that their watches have missed. */
 export const compaction: FaultKind = {
@@ -17,6 +23,7 @@ export const compaction: FaultKind = {
     // Make watches fall behind: drop the packets from members to clients that the target sends or should receive.
     const { network } = target.site
     const blockedRoutes = new WeakSet<Route>()
+    // The callback returns a packet's extra delay, or `dropped`.
     const repairLinks = network.disturb((route) => {
       const { from, to } = route
       const involvesTarget = from === target || to === target

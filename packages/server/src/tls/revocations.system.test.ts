@@ -68,7 +68,7 @@ describe('certificate revocation lists', () => {
     const other = new X509Certificate(new Certificate({}, root).pem)
     expect(credentials.refuses(revoked)).toBeUndefined()
 
-    // `revocation()` returns a list that revokes the leaf.
+    // `revocation()` returns a list that revokes the leaf. A changed file is loaded once two checks in a row find it.
     for (const content of [leaf.revocation(), 'damaged']) {
       writeFileSync(listFile, content)
       await checkTwice(credentials)

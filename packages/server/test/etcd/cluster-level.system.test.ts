@@ -108,7 +108,8 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
 
   // Then it puts a `touch` directly into the log, without a raise. The member that is behind must keep working.
-  const typeOfTouch = [0x1f, 200]
+  // An encoded operation begins with its format (1) and its code. The next release gives `touch` the code 15, 200.
+  const typeOfTouch = [(1 << 4) | 15, 200]
   const keyLength = [key.length, 0, 0, 0]
   const encodedTouch = Uint8Array.of(...typeOfTouch, ...keyLength, ...key)
   const touched = await new Promise((resolve) =>

@@ -9,6 +9,7 @@ import { ManualWorld } from '../testing/manual-world.ts'
 
 // Goal: a blockchain node whose signing key does not match its public key stops, instead of storing or sending what its
 // peers would refuse. Method: a single node a, whose environment signs with another node's key.
+// `overlay(env, wrongKey)` is `env` with its `sign` replaced. To stop, a node throws.
 
 const signatures = new VirtualSignatures()
 const wrongKey = { sign: (statement: Uint8Array) => signatures.port('someone else').sign(statement) }

@@ -24,7 +24,8 @@ import { segmentFileName } from './segments.ts'
 // A journal consists of files called _segments_ (format.ts). Each has a _head_ with a checkpoint of the engine's state,
 // then records, and finally a copy of the head. An _offset_ counts the bytes of one file, and a _position_ counts the
 // record bytes of the whole journal. Every head and record says up to which position the journal was synced when it was
-// written. An idle journal writes a _mark_, a record without data, only to say that.
+// written. An idle journal writes a _mark_, a record without data, only to say that. Heads and records also have an
+// _epoch_, which is the number of the startup that wrote them.
 //
 // The _tail_ is everything after the highest position that is reported as synced. That gives invalid data two meanings:
 //
@@ -60,7 +61,7 @@ export interface Scan<Durable> {
   readonly position: number
   /** The offset of the next record, in the last segment's file. */
   readonly offset: number
-  /** The greatest epoch seen. An epoch is the number of the startup that wrote a record. */
+  /** The greatest epoch seen. */
   readonly epoch: number
   /** Number of torn bytes after `position`. They were never known to be synced, so nothing relied on them. */
   readonly torn: number
@@ -106,6 +107,9 @@ interface Piece<Durable> extends ByteRange {
  * `expected` is a position that is known to have been synced, so a journal that ends before it has a hole at its end.
  * The caller passes `Infinity` if the files are known to be an older copy: the journal then went further than they do,
  * but it is unknown how far.
+ *
+ * The generator yields before each record, so that the caller can pause a long scan. `Durable` is the type of the
+ * engine's records.
  */
 export function* scanInSteps<Durable>(
   files: readonly SegmentFile[],
@@ -134,8 +138,8 @@ export function* scanInSteps<Durable>(
     // A head that had to be reconstructed has no checkpoint, and `checkpointLost` as its index.
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
     if (previousEnd === undefined) {
-      // The journal cannot begin without a checkpoint. So a file without one is left over from a segment that is no
-      // longer needed, and is only waiting to be reused or removed.
+      // No segment is in use so far, so this one would be the first. But the journal cannot begin without a checkpoint.
+      // A file without one is left over from an old segment, and is only waiting to be reused or removed.
       if (head.index === checkpointLost) continue
       if (record !== undefined) checkpoint = { type: 'checkpoint', record }
     } else {
@@ -154,6 +158,7 @@ export function* scanInSteps<Durable>(
   const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
 
   if (expected !== Infinity) state.synced = Math.max(state.synced, expected)
+
   // If the end is lost, nobody knows how much is missing. Pretend that at least one more byte was synced, which makes
   // the end a hole. The next segment then starts after a gap, so later startups see the loss too.
   if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
@@ -254,7 +259,8 @@ function reconstructHead(
 ): SegmentHead | undefined {
   const { id, bytes } = file
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  // Look for the first valid record. The seed of a segment's checksums follows from the previous head.
+  // Look for the first valid record. Each segment starts its checksums from a seed of its own, which is normally read
+  // from its head, but can also be computed from the previous head.
   const seed = seedOf(id, before)
   const header = (at: number): RecordHeader | undefined => decodeRecordHeader(bytes, view, at, seed, checksum)
   const at = nextRecord(bytes, headAlignment, bytes.length, header)
@@ -269,15 +275,17 @@ function reconstructHead(
     return { ...replacement, start: previousEnd, length: headAlignment }
   }
 
-  // Two fields remain: the head's `length`, which is the offset at which the records begin, and `start`, their
-  // position. The record that was found gives the difference between the two. If it has position 50,000 at offset
-  // 9,000, then every position in this file is its offset plus 41,000. That difference is `origin`.
+  // Two fields remain: the offset (`length`) and the position (`start`) at which the segment's records begin. Within
+  // one file, positions and offsets differ by a constant, `origin`. For example:
+  //
+  //                          position                offset
+  //     the record found     50,000                  9,000               so `origin` is 41,000
+  //     the first record     45,096 (previousEnd)    45,096 - 41,000     so `length` is 4,096
   const origin = first.position - at
 
-  // Normally the segment starts at `previousEnd`. If that is 45,096 in the example, the head's length is 45,096 -
-  // 41,000 = 4,096. But `previousEnd` is too high if discarded records were still readable after the previous segment's
-  // real end. So two more facts are used: the head ends no later than the record that was found, and its length is a
-  // positive multiple of `headAlignment`.
+  // `previousEnd` is only an upper limit for `start`, because discarded records may still be readable after the
+  // previous segment's real end. The head must also end no later than the record that was found. Take the greatest
+  // length within both limits that a head can have, which is a positive multiple of `headAlignment`.
   const lengthMax = Math.min(previousEnd - origin, at)
   const length = Math.max(headAlignment, Math.floor(lengthMax / headAlignment) * headAlignment)
   return { ...replacement, start: origin + length, length }
@@ -347,6 +355,7 @@ function* scanSegment<Durable>(
     epoch = header.epoch
     state.epoch = Math.max(state.epoch, epoch)
     state.synced = Math.max(state.synced, header.synced)
+    // `control` and `payload` are the sizes of the record's two parts: its encoded fields, and the clients' commands.
     const length = recordLength(header.control, header.payload)
     // The header is valid, but the commands may still be damaged. `records` is then undefined.
     const records = decodeBody(file, at, header, codec, checksum)

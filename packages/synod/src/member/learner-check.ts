@@ -14,6 +14,9 @@ type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'h
  * Terms are divided into large ranges, called _generations_, and a recovery moves the term to a higher generation. When
  * a learner first sees a new generation, it may continue only if some voter has committed at least as much as the
  * learner itself.
+ *
+ * For example, a learner has committed up to index 100, but the best voter reports only 90. After the recovery, the
+ * entries 91 to 100 may be different ones, so the learner halts.
  */
 export class LearnerCheck {
   private readonly core: Core
@@ -52,6 +55,7 @@ export class LearnerCheck {
     // In generation 0, there has never been a recovery. A Byzantine cluster has none at all.
     if (generationOf(status.term) === 0 || faultModel.isByzantine) return
 
+    // `snapshotAt` takes no snapshot. It only describes the log at an index, including that entry's term.
     const lastCommitted = engine.snapshotAt(status.decided)
     this.check(lastCommitted.term, status.decided)
   }

@@ -31,12 +31,18 @@ export class JoinerHandshakes {
     this.signers.add(id)
   }
 
+  /**
+   * Handles a joiner's handshake (`hello`) in three steps: check the joiner, register its disk if it is a new signer,
+   * and accept it once that record is durable. Checking comes first, so that a refused signer is never registered.
+   */
   greeted(hello: Hello, answer: Answer): void {
-    // Check the joiner first, so that a refused signer is never registered.
     this.checkOnceDurable(hello, (checkRefusal) => {
-      const refusal = checkRefusal ?? this.registerIfSigner(hello)
-      if (refusal === undefined) this.acceptOnceDurable(hello, answer)
-      else answer(refusal)
+      if (checkRefusal !== undefined) return answer(checkRefusal)
+
+      const registrationRefusal = this.registerIfSigner(hello)
+      if (registrationRefusal !== undefined) return answer(registrationRefusal)
+
+      this.acceptOnceDurable(hello, answer)
     })
   }
 
@@ -52,11 +58,15 @@ export class JoinerHandshakes {
   }
 
   /**
-   * Refuses a known name with another disk. Otherwise waits until the file `peers` is durable, and then checks that the
-   * joiner's contact is valid and that there is a free place.
+   * Calls `done` with the reason to refuse the joiner, or with undefined. If there is no such reason, all earlier
+   * changes to the file `peers` are durable by then.
    */
   private checkOnceDurable(hello: Hello, done: Answer): void {
-    this.knownDisks.greeted(hello, (mismatch) => done(mismatch ?? this.joiners.refusalOf(hello)))
+    // This refuses another cluster's node, or a known name with another disk. Otherwise it waits for the file.
+    this.knownDisks.greeted(hello, (identityRefusal) => {
+      // `refusalOf` checks that the joiner's contact is valid, and that there is a free place.
+      done(identityRefusal ?? this.joiners.refusalOf(hello))
+    })
   }
 
   /** Remembers the disk of a joiner that signs. Returns a refusal if too many are remembered already. */
@@ -69,7 +79,7 @@ export class JoinerHandshakes {
       return { code: 'busy', message: `${to} has registered its limit of ${max} signers: raise \`joinersMax\`` }
 
     this.signers.add(from)
-    // For a peer whose disk is not known yet, this remembers the disk.
+    // Despite its name, this also remembers a disk that is not known yet, and starts to write the file `peers`.
     this.knownDisks.checkDisk(from, diskId)
     return undefined
   }

@@ -33,7 +33,10 @@ export interface OpeningParticipant<
   readonly joiners: Joiners | undefined
 }
 
-/** Builds the participant around the user's protocol, and starts to read its directory. */
+/**
+ * Builds the participant around the user's protocol, and starts to read its directory. `ports` are its clock, disk and
+ * network. `search` does the mining, if the protocol uses proof of work.
+ */
 export function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenProtocol, Message, Durable>(
   options: RunParticipantOptions<P, Message, Durable>,
   group: Group,
@@ -41,9 +44,11 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   search: HashSearch,
 ): OpeningParticipant<P, Message, Durable> {
   const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
+  // A contact is the text in which a node publishes its name and address.
   const { role, contacts, joinersMax } = group
   const { protocol } = codec
-  const cluster = clusterOf(options.group, group.members)
+  const groupName = options.group
+  const cluster = clusterOf(groupName, group.members)
   // The protocol and `Joiners` share this array: `Joiners` adds and removes the joiners as they come and go.
   const nodes = [...group.members]
 
@@ -89,8 +94,8 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   if (role !== 'member' && !admitsJoiners())
     throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
 
-  // The role `observer`, which is unrelated to the option of that name, is that of a joiner without `signs`. Its disk
-  // may have been wiped, and it would then have forgotten its earlier votes. So it must not vote at all.
+  // A joiner without the option `signs` has the role 'observer'. It must not vote, because its disk may have been
+  // wiped, and it would then have forgotten its earlier votes.
   if (role === 'observer') host.protocol.abstain?.()
 
   const identity = new Promise<Identity>((resolve) => {

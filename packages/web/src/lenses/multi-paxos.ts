@@ -1,6 +1,5 @@
-// Shows Multi-Paxos in the playground. The lens below translates the protocol for the page: `look` turns a member's
-// state into what the picture of logs draws, `read` labels a message, and `narrate` describes the change from one look
-// to the next. These three parts are in the folder multi-paxos/. recording/lens.ts describes all fields of a lens.
+// Shows Multi-Paxos in the playground. The page knows nothing about any protocol, so a _lens_ translates for it. A
+// member's _look_ is the part of its state that the page shows.
 
 import { majority } from 'synod/internal/core'
 import { multiPaxosCodec, type MultiPaxosNode } from 'synod/internal/protocols/multi-paxos'
@@ -17,8 +16,11 @@ import { accessOf, frameMeaning, operationText, writeOf } from './parts/store-te
 
 const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
   title: 'Multi-Paxos',
+  // The file in pictures/ that draws the members.
   picture: 'logs',
+  // The timer that the student can see and fire.
   timer: 'election',
+  // The table of the members' logs. Its columns have no names, so they are numbered.
   table: {
     title: 'Slot',
     columns: undefined,
@@ -27,21 +29,30 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
     open: 'accepted',
     note: 'number and color: ballot round',
   },
+  // The headline until something happens.
   beginning: {
     phrase: phrase`No member leads yet`,
     why: phrase`The first member whose timer expires prepares a ballot for all slots at once.`,
     tone: 'calm',
   },
+
   look: lookOf,
+  // Decodes a message, and labels it.
   read: (frame) => frameMeaning(frame, multiPaxosCodec, meaningOf),
+  // Describes how a member's look has changed. `past` is the run so far.
   narrate: (id, now, before, past) =>
     before === undefined ? [] : [...roleEvents(id, now, before, past), ...slotEvents(now, before, past)],
-  describe: operationText,
   quorum: majority,
+  // Reports members that contradict each other.
   disagreement: disagreementOf,
+
+  // The text for a client's operation, and the key and revision in its response.
+  describe: operationText,
   access: accessOf,
+  // The operations that the Write and Read buttons send.
   write: writeOf,
   query: { type: 'get', key: 'x' },
+  // The student can add and remove members.
   isReconfigurable: true,
 }
 

@@ -8,6 +8,11 @@ import type { PictureProps } from './picture.ts'
 import './coins.css'
 import { countedVotes, exchanges, stateOf, type Place } from './coins/counted-votes.ts'
 
+// The size of a member's row, in pixels. The gap must match the one in coins.css.
+const rowHeightMin = 50
+const rowHeightMax = 100
+const rowGap = 4
+
 /**
  * The playground's picture for Ben-Or's protocol, at the moment `at` of a recorded run. Each round has two exchanges of
  * votes: reports, then proposals. Each exchange gets a column, with each member's own vote above the votes that it
@@ -28,10 +33,10 @@ export function Picture(props: PictureProps): JSX.Element {
 
   // The members' rows share the height that is left by the heading, the legend and any quorums that a lesson shows.
   const reservedHeight = props.scene?.quorums ? 240 : 120
-  const rowHeight = clamp(50, (height - reservedHeight) / record.members.length, 100)
+  const rowHeight = clamp(rowHeightMin, (height - reservedHeight) / record.members.length, rowHeightMax)
 
   return (
-    <div class="coins" style={{ '--rounds': roundCount, '--row': `${rowHeight - 4}px` }}>
+    <div class="coins" style={{ '--rounds': roundCount, '--row': `${rowHeight - rowGap}px` }}>
       <div class="voter heads">
         <span />
         {rounds.map((round) => (
@@ -76,14 +81,15 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
+/** One cell: a member's own vote in an exchange, above the votes that it counted. It is empty until it has voted. */
 function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): JSX.Element {
   const ownVote = stateOf(record, id, at)?.said[round - 1]?.[exchange]
   if (ownVote === undefined) return <span />
 
   // A report comes from a coin toss if none of the proposals that the member counted in the previous round had a value.
-  const proposals =
+  const previousProposals =
     exchange === 'report' ? countedVotes(record, at, { id, round: round - 1, exchange: 'proposal' }) : []
-  const isTossed = proposals.length > 0 && proposals.every((value) => value === '?')
+  const isTossed = previousProposals.length > 0 && previousProposals.every((value) => value === '?')
   const name = `${exchange}-${round}`
 
   return (

@@ -54,9 +54,10 @@ export function checkLogOutputs(list: string | undefined): void {
 /**
  * Opens one destination of `--log-outputs`. A file is opened in the background.
  *
- * Logging must never block the member. A destination can have two kinds of trouble:
+ * Logging must never block the member, so a line passes through a `LogQueue` to an `Output`, which does the writing.
+ * A destination can have two kinds of trouble:
  *
- * - It is too slow. Lines pass through a `LogQueue`, which then drops them. `report` logs how many were dropped.
+ * - It is too slow. The queue then drops lines, and `report` logs how many.
  * - It cannot be written at all, so that `output.error` is set. Its lines are then also copied to standard error.
  */
 export function openLogOutput(name: string, report: Logger['error']): LogOutput {
@@ -85,11 +86,8 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
       queue.write(line)
       const failedAfterWrite = output.error !== undefined
 
-      // Each line that cannot be written must be copied exactly once. This is who copies it:
-      //
-      //                      Had failed before     Begins to fail during this write
-      //   File               this code             `copyUnwritten`
-      //   Standard stream    this code             this code
+      // A line that cannot be written must be copied exactly once. If a file begins to fail during this very write,
+      // `copyUnwritten` has already copied the line. A standard stream has no such callback.
       const needsCopy = isFile ? failedBeforeWrite : failedAfterWrite
       const isStderrItself = output === stderrQueue.output
       if (needsCopy && !isStderrItself) copyToStderr(line)

@@ -4,16 +4,20 @@ import { prefixBytesMax, prefixOfKey, prefixOfRange } from '../../etcd/load/key-
 import type { Needs } from '../../etcd/parts.ts'
 import type { Rpc } from '../../etcd/rpc-row.ts'
 
-// Finds the key prefix under which the load tables count a sampled message, which is given as encoded protobuf.
+// The load report samples messages, and groups them by key prefix: for example, `users/42/name` counts under `users/`.
+// This file finds the prefix for a message, which is given as encoded protobuf.
 
 /**
  * The key prefix that a request is counted under. For a transaction, that is the prefix of its first read or write, or
  * of its first comparison if it has neither.
  */
 export function prefixOfRequest({ config }: Needs<'config'>, rpc: Rpc, message: Uint8Array): string | undefined {
+  // The summary has `operations` for a transaction, and `keys` for any other request that names keys.
   const { keys, operations } = rpc.summarize(config, message)
-  const first = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
-  return first && prefixOfRange(interval(truncated(first.key), truncated(first.rangeEnd)))
+  const range = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
+  if (range === undefined) return undefined
+
+  return prefixOfRange(interval(truncated(range.key), truncated(range.rangeEnd)))
 }
 
 /** A batch of encoded watch events is counted under the key of its first event. Only that key is decoded. */
@@ -34,8 +38,9 @@ export function prefixOfEvents(events: Uint8Array): string | undefined {
 /**
  * Cuts off the part of a long key that cannot affect its prefix.
  *
- * One byte more than the longest prefix is kept. The range of all keys with a prefix, such as `a/`, has an end of the
- * same length, `a0`. If a longer end were cut to the length of a prefix, it could be mistaken for such an end.
+ * One byte more than the longest prefix is kept. To see why, suppose that prefixes had at most two bytes. The range
+ * from `a/` up to `a0` has only keys with the prefix `a/`, but the range up to `a0z` has others too. Cutting `a0z` to
+ * two bytes would hide that difference.
  */
 function truncated(key: Uint8Array): Uint8Array {
   return key.subarray(0, prefixBytesMax + 1)

@@ -70,6 +70,7 @@ export class Permissions {
       // A round tests something only if both the grant and the revocation are acknowledged.
       if (isFailure(grantOutcome)) continue
 
+      // `isNotGranted` accepts the error for a permission that is already gone.
       const revoke = rpc('/etcdserverpb.Auth/RoleRevokePermission', { role: guest.name, key })
       const revokeOutcome = await trial.call(processName, 'revoke', async () => admin.change(...revoke), isNotGranted)
       if (isFailure(revokeOutcome)) continue

@@ -8,7 +8,10 @@ import { senderDecidesItsInput } from './sender-validity.ts'
 // The invariants of a simulated synchronous broadcast, which guarantees agreement only if at most f nodes are faulty. A
 // node is faulty if it is Byzantine (one of the `liars`), or if a crash or a pause "interrupts" it during the rounds.
 
-/** Returns the invariants of one run. All but `integrity` apply only to correct nodes, and only while f is enough. */
+/**
+ * Returns the invariants of one run. `integrity`, which says that a node never changes its decision, always applies.
+ * The others apply only to correct nodes, and only while the faults are tolerated.
+ */
 export function runInvariants<State, Message>(
   { properties }: LockStepDescription<State, Message>,
   { sender, liars, faults: f }: LockStepSettings,
@@ -43,6 +46,7 @@ export function runInvariants<State, Message>(
 
   // Interactive consistency means that all correct nodes decide the same value, which is the sender's if it is correct.
   const finalProperties = [...interactiveConsistency(sender), ...properties]
+  // The algorithm takes this many rounds to tolerate f faults, so the final properties must hold after them.
   const rounds = f + 1
   const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, rounds, isCorrect)
   const conditional = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]

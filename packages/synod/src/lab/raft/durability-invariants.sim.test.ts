@@ -8,6 +8,7 @@ import { raftSubject } from './index.ts'
 // three nodes, in which the test modifies a stopped node's disk directly. A "hole" is a stretch of durable records that
 // a member finds missing when it starts.
 
+/** A plan of 6 seconds without faults, in which clients send 5 operations per second. */
 const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
@@ -35,7 +36,9 @@ function nearEndOf(disk: VirtualDisk): number {
   // Skip the records without a payload, which hold no entries.
   const withPayload = recordStarts.filter((start) => bytes.readUInt32LE(start + payloadLengthOffset) > 0)
 
+  // Damage in the last record could pass for an interrupted write, which is no hole. So choose an earlier record.
   const thirdFromLast = present(withPayload.at(-3), 'b has written records')
+  // A record's header has 40 bytes, so this offset is in its contents.
   const offsetInRecord = 60
   return thirdFromLast + offsetInRecord
 }
@@ -103,8 +106,8 @@ test("a fault on another member's disk does not excuse a halt", () => {
 test('a member may halt on a bad block that an earlier write should have repaired', () => {
   let hasSyncFailed = false
   const refuse = (disk: VirtualDisk): void => {
-    // Suppose that b has rewritten a bad block, but the disk put that write in the wrong place. This flag tells the
-    // simulator that a later write has failed on the block, which is still bad. That excuses the halt below.
+    // The failing sync halts b, as in the previous test. But this flag gives b an excuse. It means that b has rewritten
+    // a bad block, that the disk put that write in the wrong place, and that a later write to the block has failed.
     disk.hasRefusedMissed = true
     disk.sync = (_, done) => {
       hasSyncFailed = true

@@ -18,7 +18,9 @@ import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 /**
  * One member's Raft in a simulated run, as the invariants see it. The base class tracks two states across restarts:
  * `state` is in memory, and `durable` is what a power failure would leave. It keeps `durable` up to date by passing
- * each synced record to `restore`. The run calls `engine` each time that the member starts.
+ * each synced record to `restore`.
+ *
+ * The run calls `engine` each time that the member starts, and `changed` after each event.
  */
 export class ObservedRaft
   extends EngineObserver<RaftState, Durable>
@@ -29,7 +31,7 @@ export class ObservedRaft
   private readonly options: RaftOptions
   /** Remembers the state at the previous call of `changed`, in order to compare with it. */
   private readonly lastSeen = new WatchedStateChanges()
-  /** The base class counts the changes to `durable` in `diskChanges`. This is that count at the last `changed`, or -1. */
+  /** The base class counts the changes to `durable` in `diskChanges`. This is that count at the previous `changed`. */
   private diskChangesSeen = -1
 
   constructor(id: NodeId, options: RaftOptions) {
@@ -53,6 +55,7 @@ export class ObservedRaft
 
   /** Whether anything that invariants and coverage goals read has changed since the last call. */
   changed(): boolean {
+    // First apply the records that were synced since the last call. If there are none, `durable` need not be compared.
     this.applyDurable()
     const isSameDisk = this.diskChanges === this.diskChangesSeen
     this.diskChangesSeen = this.diskChanges
@@ -70,6 +73,7 @@ export class ObservedRaft
     return isSameOnDisk(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
+  /** Applies a synced record to the durable state with Raft's own recovery code, and notes a new vote. */
   protected restore(disk: RaftState, record: Durable): void {
     restore(disk, record)
 
@@ -81,8 +85,12 @@ export class ObservedRaft
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Raft {
-    // The base class needs two things: the recovered state, as the first value of `durable`, and each later record.
-    const onStart = ({ state }: Raft): void => this.started(state, durablePart(state), durableCount)
+    // The base class computes `durable` from two things. One is a copy of the state that the engine has recovered.
+    const onStart = ({ state }: Raft): void => {
+      const recoveredFromDisk = durablePart(state)
+      this.started(state, recoveredFromDisk, durableCount)
+    }
+    // The other is each record that the engine persists from then on.
     const envThatReportsRecords = this.recording(env)
     return new StartedRaft(envThatReportsRecords, this.options, onStart)
   }

@@ -10,13 +10,12 @@ import type { CallIdentity } from '../log/operations.ts'
  *
  * - `text`, the encoded command.
  * - The idempotency key.
- * - `client.since`, which protects a call against being applied twice. It is the cluster's count of commands as the
- *   client knew it before its first attempt.
+ * - `client.since`, the cluster's count of commands as the client knew it before its first attempt.
  *
- * Why `since` is included: members remember only recent outcomes. If they have forgotten some from after `since`, they
- * cannot tell whether they have applied the call, so they refuse it. A faulty member could propose the call with a
- * higher `since`, and so have it applied a second time. That call has another hash, so the client never gets its
- * outcome.
+ * `since` protects a call against being applied twice. Suppose that it is 100, and the members have forgotten the
+ * outcomes up to command 150. They cannot tell whether they have applied the call, so they refuse it. A faulty member
+ * could propose the call with a `since` of 200, and have it applied again. But that call has another hash, so the
+ * client never gets its outcome.
  *
  * The hash is neither replicated nor stored, so it may change between releases.
  */

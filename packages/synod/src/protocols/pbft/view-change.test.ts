@@ -57,7 +57,7 @@ test('pitfall I13: a replica that has requested a new view takes no part in the 
   propose(world, 'a', 'x')
   world.deliverAll(({ message }) => message.type !== 'viewChange')
 
-  // The others do not need b, and b still learns their decisions.
+  // The others do not need b. It learns their decision, but has not accepted the proposal for that slot.
   expect(world.decided.map(({ id }) => id).toSorted()).toEqual(['a', 'b', 'c', 'd'])
   expect(world.node('b').state.slots[1]?.accepted).toBe(undefined)
 })
@@ -86,6 +86,7 @@ test('a replica that lags behind f + 1 others does not suspect the primary', () 
       tell(world, id, 'd', { type: 'status', view: 0, changing: false, decided: 5, stable: 0 })
     world.fire('d', 'status')
   }
+  // `timers` lists the running timers. A replica that suspects the primary would have started `viewChange`.
   expect(world.timers('d')).toEqual(['status'])
 
   // In the next status interval, nobody claims to be ahead.

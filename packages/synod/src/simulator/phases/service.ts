@@ -1,7 +1,8 @@
 import type { NodeId } from '../../core/index.ts'
 
 // Some simulated runs end with an _outage_ (lasting faults at a minority of the nodes) or a _slowdown_ (all disks
-// become slow). The cluster must keep serving, which the simulator checks through this interface.
+// become slow). The cluster must keep serving, which the simulator checks through this interface. The system under
+// test, which is called the _subject_, implements it.
 
 /** A running cluster, as its clients and its monitoring see it during an outage or a slowdown. */
 export interface Service {
@@ -18,13 +19,13 @@ export interface Service {
   write(id: NodeId, done: (isAcknowledged: boolean) => void, isSmall?: boolean): void
   /** The index of the last entry that this member has applied. */
   applied(id: NodeId): number
-  /** Runs this member's health check. Called at intervals of the subject's `pace`. */
+  /** Runs this member's health check. Called about once per election timeout (the subject's `pace`). */
   checkHealth(id: NodeId): void
   /** The problem that this member's health check reports, apart from a missing leader. Undefined if it is healthy. */
   problem(id: NodeId): string | undefined
   /** Whether this member knows of a leader. */
   hasLeader(id: NodeId): boolean
-  /** False if the plan's own limits or delays leave no room to slow the disks down further. The slowdown is skipped. */
+  /** False if this run's limits or delays leave no time for slower disks. The simulator then skips the slowdown. */
   readonly hasTimeToSpare?: boolean
   /**
    * Whether this member still follows the leader in the field `leader` above, and in the same term. Omit this function

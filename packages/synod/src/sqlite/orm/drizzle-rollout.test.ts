@@ -8,6 +8,8 @@ import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 // Goal: during a rollout, new code runs on the old schema until the cluster switches to the new version. The new column
 // `jobs.tag` is pending until then: the code knows it, but the database lacks it. A pending column must not affect the
 // checksum that members compare (`sumOf`), and must not be ignored after the switch.
+//
+// `tentatively(store, change)` commits a change, or rolls it back if it throws. Reads use `store.state`.
 
 const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
   INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
@@ -47,6 +49,7 @@ function joined(orm: Pick<DrizzleDatabase, 'select'>): unknown[] {
 }
 
 test('a pending column does not decide whether a joined row exists', () => {
+  // A pending column reads as its default. A null must not hide job 2, and 'new' must not make up a job 3.
   for (const store of [beforeSwitch(), beforeSwitch("'new'")]) {
     expect(command(store, joined)).toEqual([2, 'missing'])
     expect(joined(drizzle(store.state))).toEqual([2, 'missing'])
@@ -103,8 +106,10 @@ test('a database or a statement that is kept beyond the switch does not drop the
     kept = { orm, insertOfTag: insertTag(orm).prepare(), queryWithoutTag: orm.select().from(edits).prepare() }
   })
 
+  // Switch to version 2.
   tentatively(store, () => store.migrate(2, context))
 
+  // The kept database now stores the tag. The kept insert was prepared without that column, so it must fail.
   expect(command(store, () => insertTag(kept.orm).get())).toEqual({ tag: 'x' })
   expect(() => command(store, () => kept.insertOfTag.get())).toThrow('prepared before a migration')
   expect(command(store, () => kept.queryWithoutTag.all())).toEqual([])

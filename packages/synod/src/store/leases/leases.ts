@@ -75,6 +75,7 @@ export class Lease {
 
   attach(key: KeyId): void {
     this.attached.add(key)
+    // `reaching` returns intervals that are widened to include the key.
     if (this.keyBounds !== undefined) this.keyBounds = this.keyBounds.reaching(this.table.text(key))
     else if (this.attached.size > fewKeys) this.keyBounds = this.spanOfKeys()
   }
@@ -96,6 +97,7 @@ export class Lease {
 
     const used = new Set<Interval>()
     for (const key of this.attached) {
+      // Find the interval of `ranges` that contains the key.
       const found = ranges.around(this.table.text(key))
       if (found === undefined) return false
       used.add(found)
@@ -180,7 +182,7 @@ export class Leases {
     return this.restore(id, ttlSeconds, this.clock)
   }
 
-  /** Replaces a lease with a new grant that has the same ID, TTL and keys. */
+  /** Replaces a lease with a new grant that has the same ID, TTL and keys. This is a renewal in Byzantine mode. */
   regrant(id: bigint): Lease | StoreError {
     const lease = this.active.get(id)
     if (lease === undefined) return errors.leaseNotFound
@@ -198,8 +200,8 @@ export class Leases {
     this.term = term
     if (this.checkpointTerm === undefined) return
 
-    // The predecessor may have been allowed to renew some leases until a future time. It cannot do that any more, so no
-    // lease was renewed later than now. That also goes for a lease that has no renewal time yet.
+    // Suppose that lease time is 20 s, and the predecessor was allowed to renew a lease until 80 s. It can no longer
+    // do that, so the lease's last renewal was at 20 s at the latest. A lease without a renewal time gets 20 s too.
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 
@@ -217,8 +219,11 @@ export class Leases {
   }
 
   /**
-   * Applies the leader's report that lease time has reached `time`. The leases up to the event number `grantedThrough`
-   * were granted before then. The leader may renew the leases in `renewed` until the lease time `renewableUntil`.
+   * Applies a checkpoint, in which the leader of `term` states three things:
+   *
+   * - Lease time has reached `time`.
+   * - The leases up to the event number `grantedThrough` were granted before that time.
+   * - It may renew the leases in `renewed` until the lease time `renewableUntil`, without a further log entry.
    *
    * Checkpoints of one term may be applied in any order, or not at all, without shortening a lease.
    */

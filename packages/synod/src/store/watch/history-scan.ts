@@ -88,7 +88,8 @@ export class HistoryScan {
     // All watches share one event, which is created when the first of them wants it.
     let event: WatchEvent | undefined
     index.find(keyText(page.keyView(place)), (watch) => {
-      // The index has all watches. Skip those that are not in this scan, or whose next revision is a later one.
+      // The index has all watches of the store, so skip those that are not in this scan. Also skip a watch that does
+      // not need this change: `next` is the first revision that it still needs.
       if (watch.state !== 'behind' || watch.next > revision || !this.watches.has(watch)) return
       const isWanted = isDeletion ? watch.deletions : watch.puts
       if (!isWanted) return

@@ -3,7 +3,8 @@ import { defaultMemberOptions, type MemberOptions } from '../../member/index.ts'
 // How fast the computers of `simulateReplicas` are, and the timeouts that suit them. Times are in milliseconds.
 
 /**
- * Slow links and disks, so that most crashes hit commands in flight. Most delays are 1 to 10 ms, and a few much longer.
+ * Slow links and disks, so that most crashes hit commands in flight. A message or a sync takes 1 to 10 ms. One message
+ * in 50 is a straggler, which takes 100 ms longer.
  */
 export const slowLinksAndDisks = {
   latency: { kind: 'stragglers', min: 1, max: 10, straggle: 100 },
@@ -11,8 +12,9 @@ export const slowLinksAndDisks = {
 } as const
 
 /**
- * Each seed makes some members slower still. These limits are low because a scenario needs progress throughout. Round
- * trips get no extra delay, since `slowLinksAndDisks` already delays every message.
+ * Each seed makes some members slower still. These are the longest times that it may add to applying a command, to a
+ * disk sync, and to a round trip. They are low because a user's test needs progress throughout. Round trips get no
+ * extra delay, since `slowLinksAndDisks` already delays every message.
  */
 export const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
 

@@ -10,6 +10,9 @@ import { inProgressText, seedsText, type CampaignInfo } from './summary.ts'
 
 // The default report on a campaign of `synod simulate`. It must fit on one screen, and need no knowledge of the
 // simulator. summary.ts has the report for `--verbose`.
+//
+// A campaign is a series of runs, one for each seed, and `Coverage` holds their totals. `counted(2, 'run')` gives
+// "2 runs", and `grouped(1200, 1)` gives "1,200.0".
 
 const namedChecksMax = 4
 /** Every run has this check of the simulator's own machinery, which says little about a protocol. */
@@ -43,6 +46,7 @@ function simulatedText(hours: number): string {
 /** Lists the kinds of faults that took effect. Those that were only planned do not count. */
 export function faultsText({ faults, byzantineRuns }: Coverage): string {
   const hasHappened = (name: string): boolean => (faults.get(name)?.fired ?? 0) > 0
+  // Each part of the system, such as the network or the disks, gets one row.
   const rows = faultParts.flatMap((part) => {
     const kinds = faultKinds(part, hasHappened)
     return kinds.length === 0 ? [] : [[`  ${part}`, kinds.join(', ')]]

@@ -10,9 +10,12 @@ import type { Mark, RepairNode, RepairView } from './repair-view.ts'
 // too, and both could win. So c must first hear from b and adopt term 5, unless a newer decision has made b's candidacy
 // hopeless.
 //
-// A `Mark` is a term and an index, by which voters compare logs. `view` reads the state of Raft or Multi-Paxos. An
-// invariant's `watch` returns the function that checks a node after each event, and describes a violation if it finds
-// one. `precondition` says when the invariant is really put to the test.
+// A node's `state` is in memory, and `durable` is on its disk. `view` reads these things from Raft or Multi-Paxos:
+//
+// - `reporters`: the peers from which the member has received a report.
+// - `candidates`: the members for which it may vote, which are the voters that it knows.
+// - `latest`: the `Mark` (term and index) by which voters would judge it. In Raft, that is its last entry's.
+// - `latestDecided`: the mark of the newest decision that it knows. A candidate with an earlier mark cannot win.
 
 function isBefore([term, index]: Mark, [otherTerm, otherIndex]: Mark): boolean {
   return term < otherTerm || (term === otherTerm && index < otherIndex)
@@ -24,7 +27,7 @@ function laterOf(one: Mark, other: Mark): Mark {
 
 /** The state of the whole cluster when one member began asking. */
 interface StartOfRepair {
-  /** The incarnation of the member that is asking. */
+  /** Identifies the process of the member that is asking. It increases at each restart. */
   readonly incarnation: number
   /** The greatest `RepairView.latest` on any member's disk. Whoever got the forgotten vote had no later mark. */
   readonly latest: Mark
@@ -45,7 +48,9 @@ export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
 ): Invariant<Node> {
   return {
     name: 'a forgotten vote elects nobody',
+    // A run puts the invariant to the test only if this holds at some time.
     precondition: ({ state }) => view.stage(state) === 'asking',
+    // Returns the function that checks a node after each event, and describes a violation if it finds one.
     watch: () => {
       const starts = new Map<NodeId, StartOfRepair>()
       let latestDecided: Mark = [0, 0]
@@ -90,6 +95,9 @@ function captureStart<State, Node extends RepairNode<State>>(
  *
  * Such a candidate needs further votes, from what we call "electors". For each elector, the member must have heard from
  * everyone that the elector may vote for, and must have adopted the elector's own term.
+ *
+ * For example, c has heard only from a, and a may vote for b. If b holds c's forgotten vote, b can still win with the
+ * vote of the elector a. So c has overlooked b.
  */
 function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,

@@ -1,12 +1,17 @@
 import type { Milliseconds } from '../../../core/index.ts'
 import type { Duration, Plan } from '../../../simulator/index.ts'
 
-// Reads from a simulated run's plan what can cause an election without leaving a trace in any machine's state.
+// Some checks apply only while a simulated cluster is calm. Long delays, leadership transfers, clock jumps and reset
+// connections can each disturb it, but they cannot be seen in the machines' state. So these functions find them in the
+// run's plan, which fixes its delays and faults in advance.
 
-/** Returns a time that a draw from this distribution practically never exceeds. */
+/** Returns a time that a random delay with this distribution practically never exceeds. */
 export function longestDraw(duration: Duration): Milliseconds {
+  // An exponential time has no upper limit, but exceeds ten times its mean only once in 22,000 draws (e^10).
   if (duration.kind === 'exponential') return duration.min + 10 * duration.mean
-  return duration.max + (duration.kind === 'stragglers' ? duration.straggle : 0)
+  // This kind occasionally adds the time `straggle` to a draw.
+  if (duration.kind === 'stragglers') return duration.max + duration.straggle
+  return duration.max
 }
 
 /** A period that begins `at` a time, and lasts `for` a duration. */
@@ -25,7 +30,7 @@ export function transfersIn({ errands, strikes = [] }: Plan): Period[] {
   return [...requested, ...strikes.filter(({ steps }) => steps.some(isTransfer))]
 }
 
-/** A clock's `jump` takes no time. `flapping` resets connections for a while. */
+/** Returns the periods in which a clock jumps, which takes no time, or connections keep being reset (`flapping`). */
 export function clockJumpsAndResetsIn({ faults }: Plan): Period[] {
   return faults.flatMap((fault): Period[] => {
     if (fault.type === 'jump') return [{ at: fault.at, for: 0 }]

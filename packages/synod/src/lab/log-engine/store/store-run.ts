@@ -76,18 +76,25 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly administrator: Administrator<Message, Durable>
   /** Checks the responses to membership changes. */
   private readonly changesCheck = new MembershipChangesCheck()
+  /** Receives the violation if the stores of two honest members differ. */
   private readonly storesAgree: Check
   /** Tracks the newest decided membership. */
   private readonly decidedMembership = new DecidedMembership()
   /** The clients that use watches, leases and locks. Undefined unless the settings ask for them. */
   private readonly extraClients: WatchesAndLocks | undefined
   private readonly liars: ReadonlySet<NodeId>
+  /** Tells each member how to find its cluster, as an operator's configuration would. */
   private readonly bootstrap: Bootstrap<StoreMember<Message, Durable>>
+  /** Tracks the members whose disks were reverted, and whether they have noticed. */
   private readonly reverts: Reverts
+  /** Checks that a quorum has confirmed each read before it is served. */
   private readonly readChecks: ReadChecks
   private readonly liveness: StoreLiveness<Message, Durable>
 
-  /** The last two arguments are passed in, and not imported, so that a bundle without them can omit their code. */
+  /**
+   * `tested` is the engine with its invariants and coverage goals. The last two arguments are passed in, and not
+   * imported, so that a bundle without them can omit their code.
+   */
   constructor(
     tested: TestedEngine<Message, Durable, Node>,
     plan: Plan,
@@ -100,6 +107,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.tested = tested
     this.liars = new Set(tested.liars)
 
+    // Besides the engine's own invariants: it must persist its state, and only a damaged disk may lose synced records.
     const invariants = [
       ...tested.invariants,
       nothingUnwritten,
@@ -191,11 +199,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       ...(areLiarsTolerated ? stage : { violation: () => undefined }),
       faultModel,
       liars,
+      // The number of the current event, by which the checks tell what happened first.
       event: () => world.trace.count,
       status: (id) => {
         const { member } = world.node(id)
         return member?.state.runsEngine === true ? member.status : undefined
       },
+      // The voters whose quorum must confirm a read at this member.
       electorate: (id) => {
         const { node } = present(this.observed.get(id), `${id} has started`)
         const member = present(world.node(id).member, `${id} is running`)
@@ -215,6 +225,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const currentObserver = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
 
     const { engine } = this.tested
+    // The budget limits the time and memory that a Byzantine member's command can make the store use.
     const budget = engine.faultModel.isByzantine ? new Budget() : undefined
     const machine = new SimulatedStore(() => this.stage.world.spendApplyTime(id), budget)
     this.stores.set(id, machine)
@@ -233,6 +244,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       },
       ports,
       machine,
+      // Fast hashes in place of SHA-256, which would dominate the run time.
       digests: engine.faultModel.isByzantine ? virtualDigests : undefined,
       settings: {
         ...options,
@@ -242,12 +254,17 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         self: id,
         ...this.bootstrap.optionsOf(id, this.decidedMembership.newest),
         leaderPriority: this.settings.leaderPriorities?.[id] ?? 0,
+        // If the initial membership lists an ID for this disk, the member must use that one.
         diskId: this.bootstrap.namedDisk(id) ?? diskId,
       },
     })
 
+    // The production member, extended to report to `readChecks`. With each message (frame) that it handles, it reports
+    // the number of the event in which that message was sent.
     const frameSent = (): number => this.stage.world.node(id).lastFrameSent
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
+
+    // Introduce the new process to the parts of the run that follow it.
     const extraObservers = this.extraClients?.began(id, member, machine) ?? []
     machine.observe(this.revisionChecker(id), ...extraObservers)
     this.reverts.started(id, member)

@@ -3,8 +3,12 @@ import { expect, test } from 'vitest'
 import { mean } from '../../../lab/simulation/mean.ts'
 import { expectedRounds, roundsAgainstTheWorst } from '../../../lab/ben-or/worst-scheduler.ts'
 
-// Goal: under the worst-case scheduler, the number of rounds that end in coin tosses matches the closed form. Method:
-// many seeded runs, whose 99.9% confidence interval must contain the expected value.
+// Goal: under the worst order of messages, Ben-Or needs as many rounds of coin tosses as the formula `expectedRounds`
+// (the closed form) predicts. Method: many seeded runs of n nodes, of which f may be faulty. The 99.9% confidence
+// interval of their mean must contain the expected value.
+//
+// For example, with n = 3 and f = 1, a decision needs all three coins to agree. That happens in 2 of 8 cases, so it
+// takes 4 rounds on average.
 
 test.each([
   { n: 3, f: 1, faults: 'crash', expected: 4, runs: 500 },

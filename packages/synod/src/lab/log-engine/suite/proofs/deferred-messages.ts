@@ -16,7 +16,7 @@ import {
 // An engine may mark such a notification as deferrable if no client is waiting at that follower, and a real member then
 // delays it.
 //
-// Commands and reads are identified by numbers, and `world.answered` has the reads that completed.
+// Each `prove…` function is one test. It identifies commands and reads by numbers, which only need to be distinct.
 // `commit(world, number)` proposes a command, and waits until all running members have applied it.
 
 /** "At once" means within this time, which is too short to wait for the next heartbeat. */
@@ -41,9 +41,10 @@ export function proveDeferredNotifications(world: World): void {
   // The leader proposes a command that the follower `waiting` has forwarded, so the client waits at that follower.
   const wasDeferredForForwarded = watchDeferrable(world)
   const asked = world.now
+  const forwarded = 2
   const commandBytes = 1
-  assert(world.propose(leader, 2, commandBytes, waiting), 'the leader must accept a forwarded command')
-  assertEventually(world, 'the forwarding member must learn the decision', () => hasApplied(world, waiting, 2))
+  assert(world.propose(leader, forwarded, commandBytes, waiting), 'the leader must accept a forwarded command')
+  assertEventually(world, 'the forwarding member must learn the decision', () => hasApplied(world, waiting, forwarded))
   assert(world.now - asked < promptly, 'the decision must not wait for a heartbeat')
   assert(
     !wasDeferredForForwarded(waiting) && wasDeferredForForwarded(other),
@@ -69,17 +70,21 @@ export const newsDelay: Milliseconds = 100 * electionTimeout
  */
 function* unannouncedDecisions(world: World): Generator<number> {
   for (const round of range(1, 10)) {
-    commit(world, 100 * round)
+    // Begin with all members up to date. Each round has its own hundred of command numbers.
+    const announced = 100 * round
+    commit(world, announced)
     world.run(electionTimeout + (round * electionTimeout) / 50)
+
+    // Run only until the leader has applied the next command.
     const leader = awaitLeader(world)
-    // The numbers are 101, 202, 303 and so on.
-    const unannounced = 100 * round + round
+    const unannounced = announced + round
     assert(world.propose(leader, unannounced), 'the leader must accept the command')
     assertEventually(world, 'the command must be decided', () => hasApplied(world, leader, unannounced))
     yield unannounced
   }
 }
 
+/** A leadership transfer must finish at once, even if the successor has not been told of the latest decision. */
 export function proveTransferIsNotDeferred(world: World): void {
   let round = 0
   for (const unannounced of unannouncedDecisions(world)) {
@@ -108,6 +113,7 @@ export function proveReadsAreNotDeferred(world: World): void {
   world.start(learner)
   for (const unannounced of unannouncedDecisions(world)) {
     const asked = world.now
+    // The read gets the command's number, which appears in `world.answered` once the read has completed.
     assert(world.read(awaitLeader(world), unannounced), 'the leader must accept a read')
     const all = [...world.members.keys()]
     assertEventually(
