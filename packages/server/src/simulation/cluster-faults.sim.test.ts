@@ -59,6 +59,8 @@ describe('faults of the whole cluster', () => {
       restore()
       await sleep(5000)
 
+      // The mirror (a local copy of the key) has gone back, and the lock is lost. A new lock's fencing token is still
+      // higher than any revision before the restore.
       expect(mirror.get('key')?.value).toBe('saved')
       expect(lock.signal.aborted).toBe(true)
       const newLock = await client.lock('job')
@@ -69,7 +71,9 @@ describe('faults of the whole cluster', () => {
 
 describe('faults that cannot apply', () => {
   test('a random fault that needs more members is refused', async () => {
-    const simulation = simulateCluster({ members: 0, extraFaults: ['compaction'] }, cache())
+    // A compaction needs a store, and so at least one member. The scenario does not matter.
+    const anyScenario = cache()
+    const simulation = simulateCluster({ members: 0, extraFaults: ['compaction'] }, anyScenario)
 
     await expect(simulation).rejects.toThrow('at least 1, not 0')
   })

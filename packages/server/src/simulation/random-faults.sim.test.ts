@@ -8,7 +8,8 @@ import { simulateCluster } from './simulate-cluster.ts'
 
 describe('random faults', () => {
   test('no two have the same number', () => {
-    // There are three sequences of random faults. Each takes its numbers in blocks of 1,000, so 2,500 span several.
+    // A seed has three sequences of faults: at random times (`timed`), during a client's call (`aimed`), and of types
+    // that are off by default (`extra`). They take blocks of 1,000 numbers in turn, so 2,500 faults span three blocks.
     const numbers = (['timed', 'aimed', 'extra'] as const).flatMap((sequence) =>
       Array.from({ length: 2500 }, (_, i) => faultNumber(sequence, i)),
     )
@@ -23,6 +24,7 @@ describe('random faults', () => {
 
     await simulateCluster({ members: 0, seeds: 3, faults: ['crash'], determinism: 'off' }, async (world) => {
       const start = Date.now()
+      // The worker ticks once a second while it is up. After each crash, its function runs again.
       const ticks: number[] = []
       void world.process('worker', async () => {
         // A crash ends with its minute at the latest. Subtracting 10 ms counts a restart at the border for that minute.

@@ -14,7 +14,8 @@ import { canUse } from '../../../../scripts/programs.ts'
 // This test runs those that need no waiting.
 //
 // A transcript file has several scenarios, and each _line_ of a scenario is one recorded step. A _deviation_ is a line
-// at which Synod differs from etcd on purpose.
+// at which Synod differs from etcd on purpose. A _home_ is the server that a replay runs against, together with the
+// means to restart it. Its `complaints` are the warnings and errors that the server has logged.
 
 /** The scenarios of a transcript that have these names. */
 function scenariosNamed(file: string, names: readonly string[]): Scenario[] {

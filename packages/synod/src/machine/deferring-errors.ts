@@ -1,8 +1,9 @@
 import { Malformed, type SnapshotSink } from '../core/index.ts'
 
 /**
- * Wraps a sink so that it throws `Malformed` only from `finish`, which is where a member expects to learn that a
- * snapshot is damaged. An earlier `Malformed` is kept until then, and `sink` gets no further calls.
+ * A sink receives a snapshot's bytes through `write`, and installs them in `finish`. This wraps a sink so that it
+ * throws `Malformed` only from `finish`, which is where a member expects to learn that a snapshot is damaged. An
+ * earlier `Malformed` is kept until then, and `sink` gets no further calls.
  *
  * `run` wraps each call of `sink`, so that the caller can handle other errors. By default, it only makes the call.
  */
@@ -24,6 +25,7 @@ export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown):
 
   return {
     write: (bytes) => void attempt(() => sink.write(bytes)),
+    // `prepare` does a part of the work of `finish`, and returns true to be called again. After damage, it is done.
     prepare: () => attempt(() => sink.prepare?.()) === true,
     finish: () => {
       attempt(() => sink.finish())

@@ -1,6 +1,10 @@
 import { isError, type Ports } from '../core/index.ts'
 import { Directory, type Identity, type Peers } from '../member/index.ts'
 
+/**
+ * What a data directory says about its member. The `Identity` says which member of which cluster it is. `introducers`
+ * are the addresses of the peers through which it has joined, if it was added to a running cluster.
+ */
 export type StoredIdentity = Identity & {
   /** Whether the member has taken part in its cluster, or has a state that was restored from a backup. */
   readonly isUsed: boolean
@@ -26,7 +30,6 @@ export async function storedIdentity({
   const hasNoSnapshot = !isError(fileNames) && !fileNames.some((name) => name.startsWith('snapshot-'))
   const isUnused = isUnconfirmed && hasNoSnapshot
 
-  // The other members' contacts (names and URLs), as an added member was told them when it joined.
   const introducers = peers !== undefined && 'introducers' in peers ? peers.introducers : {}
   return { ...identity, introducers, isUsed: !isUnused }
 }

@@ -22,6 +22,8 @@ export function makeUnreadable(disk: VirtualDisk, blocks: number): void {
 
     let usedLength = bytes.length
     while (usedLength > 0 && bytes[usedLength - 1] === 0) usedLength--
+
+    // `spoil` makes the whole block that contains this offset unreadable.
     disk.spoil(name, choose(random, usedLength))
   }
 }
@@ -38,8 +40,8 @@ export function flipBits(disk: VirtualDisk, flips: number): void {
     if (length === 0) continue
 
     const at = choose(random, length)
-    // A byte is "witnessed" once a later write shows that it was not part of the last one. Spare the others: recovery
-    // would mistake damage to them for a write cut off by a crash.
+    // Spare the file's last few writes, because recovery would mistake damage there for a write that a crash has cut
+    // off. A byte from any earlier write is called "witnessed".
     if (!disk.isWitnessed(name, at)) continue
     disk.corrupt(name, at, 1)
   }

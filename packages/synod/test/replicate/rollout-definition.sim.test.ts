@@ -6,9 +6,11 @@ import { sqlite } from '../../src/api/sqlite.ts'
 import { createJobs, jobs, migrations } from '../fixtures/replicate/jobs-schema.ts'
 import { context, open } from '../fixtures/sqlite-store.ts'
 
-// With the option `rollout`, version 2 of a machine runs on the schema of version 1 until the cluster migrates, which is
-// called the _switch_. Here version 2 adds the column `priority`, with the default 3, to the table `jobs`. These tests
-// open such a machine alone, without a cluster.
+// With the option `rollout`, version 2 of a machine runs on the schema of version 1 until the cluster migrates, which
+// is called the _switch_. These tests open such a machine alone, without a cluster.
+//
+// The table `jobs` has the columns `id`, `title` and `parent`. Version 2 adds `priority`, with the default 3. Drizzle's
+// definition of the table already has that column, so SQLite would refuse its statements unless Synod adapted them.
 
 test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
   // The relation `up` leads from a job to its parent.
@@ -47,16 +49,20 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
 
   // Open the machine without a cluster, so that no switch happens.
   const store = probingMachine.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
-  const one = { id: 1, title: 'b', parent: null }
-  const two = { id: 2, title: 'b', parent: 1 }
-  const joined = [
-    { jobs: one, other: null },
-    { jobs: two, other: one },
-  ]
-
-  // The version is still 1, and the priority reads as its default. Whole rows have no priority.
   const result = store.apply(['work'], context)
-  expect(result).toEqual({ version: 1, priority: 3, joined, withParent: { ...two, up: one } })
+
+  // The version is still 1. The priority reads as its default, despite the update to 5. Whole rows have no priority.
+  const job1 = { id: 1, title: 'b', parent: null }
+  const job2 = { id: 2, title: 'b', parent: 1 }
+  expect(result).toEqual({
+    version: 1,
+    priority: 3,
+    joined: [
+      { jobs: job1, other: null },
+      { jobs: job2, other: job1 },
+    ],
+    withParent: { ...job2, up: job1 },
+  })
   store.close()
 })
 

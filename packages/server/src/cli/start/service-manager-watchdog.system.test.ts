@@ -6,7 +6,7 @@ import { ServiceManager } from './service-manager.ts'
 // systemd gets WATCHDOG=1 regularly between READY=1 and STOPPING=1, and failed messages are retried. WATCHDOG_USEC is
 // the watchdog's interval in microseconds. `fakeSystemd` installs a `systemd-notify` that records its arguments.
 
-test('the watchdog is notified twice per interval, until the process stops', async () => {
+test('the watchdog is notified repeatedly, until the process stops', async () => {
   const { env, messages } = fakeSystemd()
   const manager = new ServiceManager({ ...env, WATCHDOG_USEC: '40000', WATCHDOG_PID: String(process.pid) }, silent)
 
@@ -28,7 +28,8 @@ test('a watchdog that is meant for another process is left alone', async () => {
   await expect.poll(() => messages()).toEqual(['READY=1 STATUS=serves', 'STOPPING=1'])
 })
 
-// Half of this interval is more than a timer of Node.js can wait. Such a timer would fire every millisecond.
+// The watchdog is notified twice per interval. But 45 days are more than a timer of Node.js can wait, and such a timer
+// would fire every millisecond.
 test('a watchdog interval of months does not cause continuous notifications', async () => {
   const { env, messages } = fakeSystemd()
   const microsecondsPerDay = 86_400_000_000
@@ -66,6 +67,7 @@ test('a failure to notify systemd is logged once, with advice', async () => {
 })
 
 test('a failed message is retried, and watchdog messages continue', async () => {
+  // The first call carries READY=1, and the third a WATCHDOG=1. Both fail, but are still recorded.
   const { env, messages } = fakeSystemd({ failingCalls: [1, 3] })
   const manager = new ServiceManager({ ...env, WATCHDOG_USEC: '20000' }, silent)
 

@@ -15,6 +15,7 @@ import { AuditPrefixes } from './audit-prefixes.ts'
 import { failureResult, responseFields, watchResult, type Result } from './audit-result.ts'
 import { loginName, userOf } from './request-details.ts'
 
+/** The parts of the server that are used here. `access` finds the user behind a call's credentials. */
 type Parts = Needs<'config' | 'member' | 'access'>
 type Caller = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
 
@@ -32,6 +33,7 @@ export class AuditLog implements Monitor {
   /** Catches and logs an exception in building a record, so that it does not fail the request. */
   private readonly job: SideJob
   private readonly recordsReads: boolean
+  /** The filter of `--audit-log-prefixes`. */
   private readonly prefixes: AuditPrefixes
   private readonly abandonedWrites = new AbandonedWrites()
 
@@ -64,6 +66,12 @@ export class AuditLog implements Monitor {
     await this.file.close()
   }
 
+  /**
+   * Returns the callbacks that record a unary call when it has `responded` or `failed`.
+   *
+   * Before either, the call may be `abandoned`, which means that its client has stopped waiting. A write may still be
+   * applied then, so `abandonedWrites` waits a while for its real outcome. If none comes, it is recorded as unknown.
+   */
   private observeCall(rpc: UnaryRpc, call: Unary, message: Uint8Array): CallObserver {
     // A login changes no data, but is always recorded.
     const isLogin = rpc.isLogin === true
@@ -75,6 +83,7 @@ export class AuditLog implements Monitor {
 
     // A call is recorded only once, even if the real outcome of an abandoned write arrives after we have given up.
     let hasOutcome = false
+    // Set once the write is abandoned. It cancels the timer that would record the outcome as unknown.
     let stopWaiting: (() => void) | undefined
 
     /** Records the call. For a transaction, `succeeded` says whether its conditions held, and so which branch ran. */
@@ -94,7 +103,7 @@ export class AuditLog implements Monitor {
     return {
       job: this.job,
       responded: (responseStart) => {
-        // Do not decode a response that will not be recorded.
+        // `responseStart` is the beginning of the encoded response. Do not decode it if it will not be recorded.
         if (isReadMethod && !this.recordsReads) return
         const fields = responseFields(rpc, responseStart)
         recordOutcome({ outcome: 'ok', ...fields }, fields.succeeded)
@@ -138,6 +147,7 @@ export class AuditLog implements Monitor {
       },
       sent: (message) => {
         if (waiting.length === 0) return
+        // A watch stream also sends messages that respond to no waiting request, such as events. They have no result.
         const result: Result | undefined = isWatch ? watchResult(message) : { outcome: 'ok' }
         if (result !== undefined) recordOutcome(waiting.shift(), result)
       },
@@ -167,6 +177,7 @@ export class AuditLog implements Monitor {
 
   /** Appends a record, unless `--audit-log-prefixes` excludes all keys that the request touches. */
   private record(call: Caller, user: () => string | undefined, summary: Summary, result: Result): void {
+    // The keys that a transaction only reads count for the filter if a plain read of them would be recorded.
     const countsReads = this.shouldRecordRead(result)
     if (!this.prefixes.selects(summary, countsReads)) return
 

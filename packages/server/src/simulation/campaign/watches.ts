@@ -14,7 +14,8 @@ import {
 // `kv/`, and list their acknowledged writes in `trial.writes`. A watch counts as stuck if it has missed one of those
 // for `settleMs`, the time that a failover may take.
 //
-// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+// A _trial_ is the run of one seed, and holds what its workloads share. `trial.markInForce` asserts nothing. It only
+// records that the seed has put a guarantee to the test.
 
 function writeText({ revision, key, checksum }: Write): string {
   return `${key} at revision ${revision} with checksum ${checksum}`
@@ -74,6 +75,8 @@ export class ChangeWatcher {
    */
   private checkProgress(name: string): void {
     const { trial } = this
+    // The writes before this time must have been seen. That holds only if the cluster "owes service" since then, which
+    // means that this process had a healthy majority, and enough time to find it.
     const dueBefore = trial.now - settleMs
     if (!trial.health.owesService(name, dueBefore)) return
 
@@ -94,6 +97,7 @@ export class ChangeWatcher {
     }
 
     this.trial.count('watches that missed a compaction')
+    // The next watch begins after `oldest`, so that revision counts as skipped too.
     while (this.reachedRevision < oldest) {
       this.reachedRevision++
       this.skippedRevisions.add(this.reachedRevision)

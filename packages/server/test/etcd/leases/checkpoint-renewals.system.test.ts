@@ -15,10 +15,14 @@ import { noLeader } from '../../fixtures/one-node.ts'
 // 1. If the checkpoints so far make a lease seem idle, its renewal waits until a checkpoint lists it.
 // 2. Otherwise the renewal is acknowledged at once, and no checkpoint may advance the clock without listing it.
 //
-// Method: `changeLeader` replaces the leader's lessor by one that has only the replicated store. `wait` advances the
-// clock by milliseconds and ticks the lessor. `renew` returns the number of acknowledged renewals, and `remaining` the
-// seconds left. `renewHere` returns the TTL, or undefined if the renewal must wait. While `replica.failure` is set,
-// proposals fail.
+// Method: one node plays a succession of leaders. Its _lessor_ is the part that renews and expires leases.
+//
+// - `changeLeader` replaces the lessor by one that has only the replicated store.
+// - `grant` creates leases with the IDs from 1 to `count`, so a single lease has the ID `1n`.
+// - `wait` advances the clock by milliseconds, and ticks the lessor after each `step`.
+// - `renew` returns the number of acknowledged renewals, and `remaining` the seconds that a lease has left.
+// - `renewHere` returns the TTL, or undefined if the renewal must wait.
+// - While `replica.failure` is set, proposals fail.
 
 /** Lets a minute of the term pass. Early in a term, the leader would write a checkpoint at almost every tick. */
 async function ageTerm(node: CheckpointingNode): Promise<void> {

@@ -12,8 +12,12 @@ interface FirstBlock {
 }
 
 /**
- * Checks the blocks that still wait for an ancestor after the files have been read. Each block whose parent is in no
- * file becomes the root of a _loose segment_: a `HeaderTree` with that block and its descendants.
+ * Bitcoin Core's files hold blocks in the order of their download, so a block may have to _wait_ until its parent is
+ * read. This class checks the blocks that still wait after the files have been read.
+ *
+ * Each block whose parent is in no file becomes the root of a _loose segment_: a `HeaderTree` with that block and its
+ * descendants. If several roots have the same missing parent, their segments are rivals. The one with the most proof of
+ * work wins, and the others are _forks_.
  */
 export class LooseSegments {
   private readonly waiting: WaitingBlocks
@@ -33,8 +37,10 @@ export class LooseSegments {
     const segments: HeaderTree[] = []
     this.forks.clear()
     for (const [parent, children] of this.waiting.byParent) {
+      // `parent` is a hash. If that block is waiting too, its children are added as its descendants.
       if (blocksByHash.has(parent)) continue
 
+      // The only known height is that of the first block, so only its segment and that segment's rivals get one.
       const height = parent === knownRoot?.parent ? knownRoot.height : undefined
       const rivals = children.map((root) => {
         const segment = this.createSegment(root, height)
@@ -69,12 +75,14 @@ function findRootOf(
   let { height } = first
   if (firstBlock === undefined || height === undefined) return undefined
 
+  // Walk back through the waiting ancestors. A block's `previous` is the hash of its parent.
   let parent = firstBlock.previous
   for (let block = blocks.get(parent); block !== undefined; block = blocks.get(parent)) {
     parent = block.previous
     height--
   }
 
+  // Only the genesis block has height 0, and it does not wait for a parent.
   if (height > 0) return { parent, height }
   throw new Malformed(`${firstBlock.position.name}: its first block has too many ancestors for height ${first.height}`)
 }

@@ -30,8 +30,14 @@ export interface GeneratorParts<P extends Participant, Env extends EnvironmentOf
  * node 0 | … | node n - 1 | history | used budget | the network's slots | a bit for each envelope in flight
  * ```
  *
- * A node's slot holds a _component_, the ID of its memory, timers and disk. An _envelope_ is the ID of a message. The
- * budget counts the events that the bounds limit, such as crashes. A _transition_ is an event's effect on its node.
+ * Each position in the array is a _slot_. Larger values are stored elsewhere, and appear here only by their IDs:
+ *
+ * - A node's slot holds a _component_, the ID of its memory, timers and disk.
+ * - The _history_ is the ID of what the properties remember of the nodes' outputs, such as their decisions.
+ * - An _envelope_ is the ID of a message.
+ *
+ * The _bounds_ are the user's limits on the search, and the _budget_ counts the events that they limit, such as
+ * crashes. A _local event_ involves no message, such as a timeout. A _transition_ is an event's effect on its node.
  *
  * Every successor is built in the same steps. For example, to deliver an envelope to node 1:
  *
@@ -59,7 +65,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   private readonly deliverable: number[] = []
   /** The successor that is being built. The array is reused. */
   private next: Int32Array
-  /** The number of transitions that were skipped because they lead beyond the bounds. */
+  /** The number of transitions that were skipped because they lead beyond the bounds. The search reports it. */
   skippedTransitions = 0
   /**
    * The events that `Bounds.excluded` forbids. A system may prescribe the _opening steps_ with which every run begins
@@ -136,6 +142,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     for (let i = 0; i < localEvents.length; i++) {
       const localEvent = localEvents[i]
       if (localEvent === undefined) continue
+      // An event has a `counter` in the budget if the bounds limit how often it may happen.
       const { number, counter } = localEvent
       const event = eventId(eventKind.local, number)
       if (this.excluded?.has(event) === true) continue
@@ -164,7 +171,8 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
     const { budget } = this.transitions
     const counter = budget.loss
-    // The budget counts the events that it refuses, for `leftOut`. So it is asked only if there is a message to lose.
+    // A refusal is reported to the user as something that the search has left out. So the budget is asked only if there
+    // is a message to lose. Without a counter, losses are not limited.
     if (counter !== undefined && count > 0 && !budget.allowOrRecordRefusal(state[this.budgetSlot] ?? 0, counter)) return
 
     for (let i = 0; i < count; i++) {
@@ -204,7 +212,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     next[budgetSlot] = (next[budgetSlot] ?? 0) + (1 << counter.shift)
   }
 
-  /** Returns whether a transition leads beyond the bounds. If so, it is counted for `leftOut`. */
+  /** Returns whether the user's predicate `bounds.within` rejects the node's next state, and if so, counts the skip. */
   private skipAndCountIfBeyond({ beyond }: Transition): boolean {
     if (beyond) this.skippedTransitions++
     return beyond

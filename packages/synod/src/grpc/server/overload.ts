@@ -29,10 +29,13 @@ const allowedOpenMin = 256
  * A long queue alone does not show an overload, because a harmless burst also causes one. An overload therefore begins
  * only once calls end unserved while reading keeps the thread busy.
  *
- * During an overload, only as many calls may be open as the server can serve within half of their timeout. A server has
- * one instance, which `OpenCalls` asks about each new call. Only the calls of routes with an `overloadRefusal` count.
+ * During an overload, only as many calls may be open as the server can serve within half of their timeout. For example,
+ * if it serves 10 calls per millisecond, a call with a timeout of 1 s is refused while 5,000 are open.
+ *
+ * A server has one instance. It sees only the calls of routes that allow such a refusal (`overloadRefusal`).
  */
 export class Overload {
+  /** The `total` time that the server has spent on reading from its clients, and whether it keeps up with them. */
   private readonly reading: Pick<ReadingTime, 'total' | 'isBehind'>
   /** The number of open calls. */
   private openCalls = 0

@@ -91,6 +91,7 @@ function oralDeliveries(
       }
     }
 
+    // `choices` lists all ways to pick one alternative for each path.
     for (const chosen of choices(forgeries)) yield [...timely, ...chosen.filter((forgery) => forgery !== undefined)]
   }
 }
@@ -126,8 +127,9 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
     traitors: subsets(nodes).filter(({ length }) => length === traitorCount && length < generals),
     values: orders,
     late,
-    // Traitors send any order that they can sign. They need not try all subsets of their signatures: a chain with all
-    // of them, and a chain with one too few, cover the cases that a loyal general tells apart.
+    // `signedValues` supplies the fields that say what traitors remember and send: any order that they can sign. They
+    // need not try all `subsets` of their signatures. A chain with all of them, and a chain that is one signature too
+    // short for its round, cover the cases that a loyal general tells apart.
     ...signedValues({ scope, values: orders, subsets: false }),
     properties: [
       ...interactiveConsistency(commander),
@@ -143,6 +145,7 @@ export const explorableGenerals: Explorable = describeModel({
   name: 'byzantine-generals',
   description: 'The OM(m) and SM(m) algorithms; traitors may send anything',
   bounds: {
+    // The numbers are the default, the minimum and the maximum.
     participants: integer('Number of generals; a is the commander', 4, 3, 7),
     faults: integer('Number of traitors that the algorithm tolerates (m)', 1, 0, 2),
     liars: integer('Actual number of traitors', 1, 0, 3),

@@ -15,13 +15,17 @@ export { producersSplit, type SplitFlaws } from './split.ts'
 const sampleSettings = {
   ...sharedSettingSamples,
   delegatedProofOfStake: { ...defaultDelegatedProofOfStakeOptions, maturity: 0 },
+  /** The stake of each node. */
   stakes: [1],
+  /** The number of initial producers. */
   seated: 1,
+  /** Whether every vote names a producer for each seat. */
   fullSlates: true,
+  /** The Byzantine nodes. */
   liars: ['a'],
 }
 
-/** The simulation and the model of delegated proof of stake. */
+/** What `synod simulate` can run for this protocol (`subjects`), and what `synod explore` can check (`models`). */
 export const delegatedProofOfStakeEntry: ProtocolEntry = {
   subjects: [registerSubject(delegatedProofOfStakeSubject, { settings: sampleSettings })],
   models: [explorableProducers],

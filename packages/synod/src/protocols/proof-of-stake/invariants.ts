@@ -17,6 +17,8 @@ function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStake
     // The invariant is put to the test only once at least two nodes have finalized a block.
     precondition: (_, nodes) => nodes.filter(({ state }) => state.decided.length > 0).length > 1,
     watch: () => {
+      // `watch` runs once per run, and the function that it returns runs after each event at a node. A conflict is a
+      // pair of finalized blocks with the same parent. It "is explained" if 3 × guilty + 2 × leaked ≥ total stake.
       const conflictsOf = watchConflicts(options)
       return (node) => {
         const conflict = conflictsOf(node).find((candidate) => !isExplained(candidate))
@@ -41,8 +43,11 @@ export function proofOfStakeInvariants(
 ): readonly Invariant<ProofOfStakeNode>[] {
   return [
     accountableSafety(options),
+    // A finalized block is never reverted.
     finalityLasts,
+    // No node holds evidence against an honest validator.
     honestAreSafe(byzantine, provenGuilty),
+    // A node's balances are the result of its current chain.
     ledgerFollowsTheChain(options),
   ]
 }

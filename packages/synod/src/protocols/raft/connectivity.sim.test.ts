@@ -24,6 +24,9 @@ type FaultyRaft = FaultyCluster<RaftState, Message, Durable, EngineNode<RaftStat
 // Goal: under each network fault, a cluster behaves as the README's table says, for each setting of Pre-Vote and
 // CheckQuorum. Method: each cell of the table is a minute of virtual time under load. The worst outcome of several
 // seeds counts.
+//
+// From best to worst, the `outcomes` are: the first leader is `undisturbed`, the cluster `settles` on a new one, it
+// `changes leaders for ever`, or it is `blocked`. `constrainedAndBehind` is the fault that the last tests describe.
 const settings = [
   { name: 'both', preVote: true, checkQuorum: true },
   { name: 'Pre-Vote only', preVote: true, checkQuorum: false },
@@ -55,7 +58,8 @@ describe("the README's table has the measured outcome for each setting", () => {
       return outcomes.findLast((outcome) => met.has(outcome))
     })
 
-    expect(measured).toEqual(promisedIn(readme, fault))
+    const rowInReadme = promisedIn(readme, fault)
+    expect(measured).toEqual(rowInReadme)
   })
 })
 
@@ -84,8 +88,8 @@ describe('the constrained scenario, where the only member that reaches a quorum 
     cluster.drive(60_000)
 
     expect(world.leader()).toBeUndefined()
-    const { decided: known } = world.engine('b').status
-    for (const id of ['c', 'd']) expect(world.engine(id).status.decided).toBe(known)
+    const decidedAtB = world.engine('b').status.decided
+    for (const id of ['c', 'd']) expect(world.engine(id).status.decided).toBe(decidedAtB)
   })
 
   test.each([
@@ -101,6 +105,7 @@ describe('the constrained scenario, where the only member that reaches a quorum 
       const cluster = clusterWith(constrainedAndBehind, bothOn, 1)
       cluster.drive(20_000)
 
+      // `cut` is the set of broken links, with one entry for each direction.
       cluster.world.cut.delete(`${from}>${to}`)
       cluster.world.cut.delete(`${to}>${from}`)
       cluster.drive(10_000)

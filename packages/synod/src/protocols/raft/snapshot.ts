@@ -6,6 +6,9 @@ import { advanceCommitIndex } from './replication.ts'
 
 // Snapshots and log compaction (§7 of the Raft paper). The host writes and transfers a snapshot's bytes. Raft handles
 // only its ID.
+//
+// `record` writes a journal record and applies it to the state. A `snapshot` record stores the ID, and drops the log up
+// to `through`. Like every record, it includes the `hardState`, which is the current term and vote.
 
 /** The ID for a snapshot at `index` (§7): the last included index and term, and the membership at that point. */
 export function snapshotAt(raft: RaftContext, index: Index): SnapshotId {
@@ -27,6 +30,7 @@ export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index)
   // A newer snapshot is already recorded.
   if (snapshot.index < positionOf(state.snapshot).index) return
 
+  // `state.compacted` is the last entry that has already been dropped.
   let dropThrough = Math.max(through, state.compacted.index)
   // On a leader, lagging followers may be downloading a snapshot that they were offered (`progress.snapshot`).
   for (const progress of Object.values(state.progress)) {
@@ -68,5 +72,7 @@ export function onInstallSnapshot(raft: RaftContext, { snapshot, term, round }: 
   // `verified` is the index up to which this log is known to match the leader's.
   state.verified = Math.max(state.verified, snapshot.index)
   assert(state.verified <= lastIndex(state), 'a snapshot, or the log, reaches what is verified')
+
+  // The response is the same as to an append. It echoes the number of the leader's `round` of messages.
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection: undefined, round })
 }

@@ -39,7 +39,8 @@ function andThen<Value, Next>(value: Eventually<Value>, step: (value: Value) => 
  * On the sender: describes what its code does with a command's input. Returns undefined if the code does not declare
  * the command.
  *
- * `text` is the encoded command after validation. `unvalidated` is the encoded command before validation, if known.
+ * The description lists the fields that the command's schema removes, and those that the source text of its function
+ * mentions. `text` is the encoded command after validation, and `unvalidated` the one before validation, if known.
  */
 export function ownUseOf(handlers: Handlers, text: string, unvalidated: string | undefined): FieldUse | undefined {
   const command = decodeValue(text)
@@ -65,6 +66,9 @@ export interface CheckContext {
 /**
  * On the leader: returns the command to run, whose input is now the output of the leader's own schema. Throws
  * `Rejected` if that schema refuses the input, or if the leader's code is too old for the command.
+ *
+ * The request has the `command` as the sender has validated it, perhaps also its `unvalidated` text, and in `use` the
+ * result of the sender's `ownUseOf`.
  */
 export function checkedCommand(request: Request, context: CheckContext): Eventually<CommandOperation> {
   const { command, unvalidated, use: senderUse } = request
@@ -98,8 +102,9 @@ export function checkedCommand(request: Request, context: CheckContext): Eventua
   const wouldIgnore = (field: string): Rejected =>
     leaderIsOutdated(context, `would ignore the field ${field.slice(0, fieldLengthShown)} of ${name}`)
 
+  /** Runs once the leader's schema has accepted the input, and decides as the table at the top of this file says. */
   const compareFields = ({ value: validatedInput }: { readonly value: unknown }): Eventually<CommandOperation> => {
-    // The leader would ignore a field that its schema removes.
+    // The leader would ignore a field that its own schema removes, but that the sender's schema keeps.
     const leaderUse = fieldUseOf(handler, givenInput, validatedInput)
     const dropped = fieldDroppedOnlyHere(leaderUse, senderUse)
     if (dropped !== undefined) throw wouldIgnore(dropped)

@@ -14,7 +14,12 @@ interface SwitchConditionsParts {
 /** After this many election timeouts without contact, the switch no longer waits for a non-voting member. */
 const learnerTimeoutsMax = 10
 
-/** Decides whether the cluster may switch to a newer version of the user's state machine, and run its migration. */
+/**
+ * Decides whether the cluster may _switch_ to a newer version of the user's state machine, and run its migration. Each
+ * member publishes in the membership which versions its code has, so most conditions are read from there.
+ *
+ * Two kinds of upgrade meet here. A `version` is always one of the user's machine. A _release_ is one of Synod itself.
+ */
 export class SwitchConditions {
   /** If the last check has found that voters have different migrations, this describes the difference. */
   migrationMismatch: string | undefined
@@ -52,16 +57,19 @@ export class SwitchConditions {
   }
 
   /**
-   * Until an upgrade of Synod is finalized, members must be able to go back to an earlier release. That release refuses
-   * some SQL in migrations, so such a migration has to wait. Returns the explanation if this one does. It need not wait
-   * in a new or restored cluster, which has nothing to go back to.
+   * Returns why the migration to this version must wait for an upgrade of Synod, or undefined if it need not.
+   *
+   * Until such an upgrade is finalized, members must be able to go back to an earlier build of Synod, such as d088bcb2.
+   * That build refuses some SQL in migrations, so a migration with that SQL has to wait. It need not wait in a new or
+   * restored cluster, which has nothing to go back to.
    */
   whyAwaitsSynodUpgrade(version: number): string | undefined {
-    const { rules, isSupported, sessions, storage } = this.parts.machine
+    const { rules, isSupported: canRunCurrentVersion, sessions, storage } = this.parts.machine
+    // Finalizing the upgrade turns on the rule that allows all SQL in migrations.
     const isFinalized = rules.allMigrations
-    // A backup has no sessions, and members open theirs only once they can run the state's version. So a state without
-    // sessions, in a version that this code cannot run, has just been restored from an old backup.
-    const isRestored = !isSupported && sessions.count === 0
+    // Each member opens a _session_ in the replicated state, but only once it can run that state's version. A backup
+    // has no sessions. So a state that has none, and that this code cannot run, was just restored from an old backup.
+    const isRestored = !canRunCurrentVersion && sessions.count === 0
     if (isFinalized || isRestored || this.isNewCluster) return undefined
 
     const isRefusedByEarlierRelease = databaseStorageOf(storage)?.needsAllMigrations(version) === true

@@ -33,6 +33,9 @@ const replaceRetryMs = 20
  * `write` is synchronous, because it only copies into the page cache. Every other operation may wait for the device, so
  * it is asynchronous, and goes through `run`. Operations on the directory itself (renames, removals and syncs) go
  * through `runInOrder` instead, which also makes each wait for the previous one.
+ *
+ * Two callbacks appear in each asynchronous method. `done` is the member's. The operation itself calls `finish`, a
+ * wrapper that does the disk's bookkeeping and calls `done`.
  */
 export class NodeDisk implements Disk {
   readonly directory: string

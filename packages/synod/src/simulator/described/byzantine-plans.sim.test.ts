@@ -12,6 +12,8 @@ import { drawPlan, shrink, simulate } from '../index.ts'
 // in which a node decides a value that a quorum has echoed. It tolerates f Byzantine nodes among 3f + 1.
 
 test('twins break a quorum that is too small, and shrinking keeps enough nodes to tolerate them', () => {
+  // With the attack `twins`, node a runs two instances with different inputs, each of which talks to some of the nodes.
+  // If one echo is a quorum, those nodes decide different values.
   const plan = planWithAttacks({ a: 'twins' })
   const safe = echoSubject({ quorum: 3 })
   const unsafe = echoSubject({ quorum: 1 })
@@ -19,7 +21,7 @@ test('twins break a quorum that is too small, and shrinking keeps enough nodes t
   expect(simulate(safe, plan).violation).toBeUndefined()
   expect(simulate(unsafe, plan).violation?.invariant).toBe('agreement')
 
-  // One Byzantine node is tolerated only among four or more.
+  // Shrinking looks for the smallest plan that still fails. One Byzantine node is tolerated only among four or more.
   const shrunk = shrink(unsafe, plan, 'agreement')
   expect(shrunk?.plan.nodes).toEqual(['a', 'b', 'c', 'd'])
 })

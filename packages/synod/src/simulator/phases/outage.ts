@@ -27,7 +27,10 @@ export function declareOutageChecks(context: CheckContext): OutageChecks {
 /** What the outage needs from its run. */
 export interface OutageContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
-  /** The system under test. */
+  /**
+   * The system under test. `service` is the cluster as its clients see it, `catchUpTime` the extra time that lagging
+   * members may need, and `waitsFor` describes a member's state for an error message.
+   */
   readonly subjectRun: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor' | 'roundTripMax'>
   /** The plan's usual message delay. */
   readonly latency: Duration
@@ -104,6 +107,7 @@ class Outage<Simulated extends SimulatedNode> {
   private readonly isPartialPartition: boolean
   /** When each healthy member last acknowledged a write. */
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
+  /** Decides when a healthy member must have a leader, so that it has no excuse for reporting a problem. */
   private readonly expectations: HealthExpectations
   /** Whether healthy members must report no problem now: the failover is over, and the faults are still in place. */
   private isHealthRequired = false
@@ -132,6 +136,7 @@ class Outage<Simulated extends SimulatedNode> {
     const { world, patience } = this.context
     const phaseTime = patience / 2
     const outage = { world, healthy: this.healthy, end: world.now + 3 * phaseTime }
+    // Injecting a fault returns the function that removes it again.
     const removals = [...this.faulty].map(([id, fault]) => injectLastingFault(outage, id, fault))
     // The time that a client has waited for an acknowledgement is measured from now.
     for (const id of this.healthy) this.acknowledgedAt.set(id, world.now)
@@ -170,6 +175,7 @@ class Outage<Simulated extends SimulatedNode> {
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
         if (isAcknowledged) this.acknowledgedAt.set(id, world.now)
+        // Two prompt acknowledgements in a row prove that this member reaches a leader.
         const provesLeader = this.expectations.recordWrite(id, isAcknowledged, world.now - sentAt)
         if (provesLeader) this.checkReportsNoProblem(id)
 

@@ -7,27 +7,29 @@ import { copy, folder, open, run, save } from '../../../test/fixtures/sqlite-sto
 // applies SQL to it as a command, and `save` commits that. `copy(snapshot, store, index)` installs a snapshot.
 
 test('an installation replaces more records than fit in one step', () => {
-  const store = open(folder())
-  const other = open(folder())
   // Beside the user's tables, a storage keeps Synod's own records, which are texts by name. An installation replaces
-  // them, 500 in each step. The two sets here overlap by half, and every second value in the overlap stays the same.
+  // them, 500 in each step. The old ones here are named 0 to 1199, and the new ones 600 to 1799. Where they overlap,
+  // every second value stays the same. So some records must be deleted, some changed, some kept and some added.
   const recordsFrom = (firstName: number): Map<string, string> => {
     const records = new Map<string, string>()
     for (let i = 0; i < 1200; i++) records.set(`${firstName + i}`, i % 2 === 0 ? 'same' : `${firstName}`)
     return records
   }
+  const source = open(folder())
+  const target = open(folder())
   const machineVersion = 1
-  store.reset(machineVersion)
-  store.files?.save(1, recordsFrom(0))
+  source.reset(machineVersion)
+  source.files?.save(/* log index */ 1, recordsFrom(0))
 
-  // The snapshot's file contains the first set of records, and the installation must leave exactly the second.
+  // The snapshot is the source's file, so it contains the old records. The new ones are passed to `install`.
   const progress = { index: 5, records: recordsFrom(600) }
-  const source = store.snapshot()
-  const sink = other.install(machineVersion, progress)
-  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
+  const snapshot = source.snapshot()
+  const sink = target.install(machineVersion, progress)
+  for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) sink.write(chunk)
   sink.finish()
 
-  expect(other.files?.saved()).toEqual(progress)
+  // `saved` returns the log index and the records that the file now contains.
+  expect(target.files?.saved()).toEqual(progress)
 })
 
 test('a snapshot is installed on a file system that cannot sync a directory', () => {
@@ -39,6 +41,7 @@ test('a snapshot is installed on a file system that cannot sync a directory', ()
   const fsync = vi.spyOn(fs, 'fsyncSync').mockImplementation((descriptor) => {
     if (fs.fstatSync(descriptor).isDirectory()) throw Object.assign(new Error('EINVAL: fsync'), { code: 'EINVAL' })
   })
+  // This makes the mock visible to modules that import `fsyncSync` by name.
   syncBuiltinESMExports()
   onTestFinished(() => {
     fsync.mockRestore()

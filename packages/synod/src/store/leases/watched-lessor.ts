@@ -10,7 +10,10 @@ interface Watched {
   readonly lease: Lease
   /** If the lease still exists at this time, the leader has failed to expire it. */
   overdueAt: number
-  /** The lease has certainly been idle since this time. It may lie in the future, and then no idle time counts yet. */
+  /**
+   * The time from which the lease counts as idle after a view change or a takeover. A renewal sets it a little into the
+   * future (see `watch`), and no idle time counts until then.
+   */
   renewedBy: number
 }
 
@@ -46,6 +49,7 @@ export class WatchedLessor extends Lessor {
    */
   private startupProbe: Probe | undefined
 
+  /** `graceMs` is the extra time that a lease's holder gets after a view change, to find the new primary. */
   constructor(member: LessorMember, ports: LessorPorts, overdueAfterMs: number, graceMs?: number) {
     const clock = new QuorumClock(member, () => ports.now())
     super(member, { ...ports, now: () => clock.now() }, graceMs)
@@ -73,6 +77,7 @@ export class WatchedLessor extends Lessor {
     // term, so that the expiration still takes effect.
     const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : view
 
+    // The number of expirations per tick is limited, so that clients' writes get through in between.
     let expirationsLeft = endsPerTick
     for (const [id, watched] of this.watched) {
       if (watched.overdueAt > now) continue
@@ -123,10 +128,12 @@ export class WatchedLessor extends Lessor {
   private resumeCountdown(watched: Watched, idleTime: number): void {
     const now = this.clock.now()
     watched.renewedBy = Math.min(watched.renewedBy, now - idleTime)
+
+    // `timeLeft` is the TTL, minus the part of the idle time that exceeds the grace period.
     watched.overdueAt = now + this.timeLeft(watched.lease, now - watched.renewedBy) + this.overdueAfterMs
   }
 
-  /** Called for each lease when this member's own takeover is applied. */
+  /** When this member's own takeover is applied, the base class asks this for each lease, to start its countdown. */
   protected override idleTime({ id }: Lease): number {
     // Soon after a start, the takeover may be applied before the startup probe, so the checkpoints may still be unread.
     this.readCheckpoints()
@@ -156,7 +163,8 @@ export class WatchedLessor extends Lessor {
 
   /**
    * Passes on a client's request for a lease's TTL (`leaseAsk`) or for a renewal, and returns a function that cancels
-   * it. A renewal needs no response from the leader, because it takes effect when it is applied.
+   * it. `told` receives the seconds that are left, or `lostLease` if there is no such lease. A renewal needs no
+   * response from the leader, because it takes effect when it is applied.
    */
   override ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     if (type === 'leaseAsk') return super.ask(type, id, told)
@@ -179,7 +187,10 @@ export class WatchedLessor extends Lessor {
     return this.member.store.leases.term > this.member.replica.status.term
   }
 
-  /** Called by the store for a TTL request. If no leader will respond, each member responds from its own record. */
+  /**
+   * Called on every member when a TTL request is applied. `question` identifies the request. If no leader will respond,
+   * the member responds from its own record, with `told`. That has an effect only on the member whose client has asked.
+   */
   override asked(id: bigint, question: bigint): void {
     super.asked(id, question)
 

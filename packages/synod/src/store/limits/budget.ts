@@ -8,8 +8,8 @@ import { budgetLimits } from './budget-limits.ts'
 import { workLimit, workOfPermissions } from './work.ts'
 
 /**
- * Each operation may use this much work, even after its command has used up `workLimit`. An ordinary operation is
- * therefore not rejected just because it shares a command with expensive ones. The unit is one visit to a key.
+ * Work is counted in visits to a key, and all operations of a command share `workLimit`. Even after that is used up,
+ * each operation may use this much. So an ordinary one is not rejected just because it follows expensive ones.
  */
 const guaranteedWork = 200
 /**
@@ -73,13 +73,20 @@ export class Budget {
   refuse(store: Store, operation: Operation): StoreError | undefined {
     // An authenticated request is wrapped in a `caller` operation, which adds the name of the user.
     const unwrapped = withoutCaller(operation)
-    // The table of operations has the budget rules for each type. A type has only the rules that it needs.
+
+    // Each type of operation has some of these rules, which are used in this order:
+    // - `validate` rejects an operation whose work cannot be estimated cheaply.
+    // - `work` estimates its work.
+    // - `leases` lists the leases that it names. The user's permission must be checked for each of their keys.
+    // - `isOncePerCommand` allows only one such operation in a command.
+    // - `limit` rejects an operation that would grow the state beyond a fixed limit.
     const { budget: rules } = rowOf(unwrapped)
     const invalid = rules.validate?.(unwrapped)
     if (invalid !== undefined) return invalid
 
     const allowedWork = Math.max(guaranteedWork, workLimit - this.work)
     let work = rules.work?.(store, unwrapped) ?? 0
+    // The last argument is the work that is left. The estimate stops early once it exceeds that.
     if (operation.type === 'caller')
       work += workOfPermissions(store, operation.user, rules.leases?.(unwrapped) ?? [], allowedWork - work)
 

@@ -4,8 +4,11 @@ import { Operations, putOf, ReplicatedStore, Store, type Operation } from '../in
 import { keyBytes } from './key-text.ts'
 import { prefetchFrom } from './prefetch.ts'
 
-// Goal: decoding operations ahead and prefetching for them changes no result. Method: one large store applies long
-// commands in steps, and another applies each operation separately.
+// A command is a log entry with many operations. The store decodes them ahead in batches. If it has at least
+// `prefetchFrom` keys, it also _prefetches_: it loads the memory that a batch will read into the CPU caches.
+//
+// Goal: neither changes any result. Method: one large store applies long commands in steps, and another applies each
+// operation separately.
 
 const keyOf = (i: number): Uint8Array => keyBytes(`key${String(i).padStart(5, '0')}`)
 
@@ -13,6 +16,8 @@ const keyOf = (i: number): Uint8Array => keyBytes(`key${String(i).padStart(5, '0
 function operationAt(i: number, revision: number): Operation {
   // The prime stride scatters the keys over twice as many as a store needs before it starts to prefetch.
   const at = (i * 7919) % (2 * prefetchFrom)
+
+  // None of these periods divides a command's 400 operations, so the rare operations fall on varying positions.
   if (i % 501 === 500) return { type: 'compact', revision, physical: false }
   if (i % 97 === 96) return { type: 'deleteRange', key: keyOf(at), rangeEnd: keyOf(at + 20), prevKv: false }
   return putOf(keyOf(at), new Uint8Array(i % 1000 === 0 ? 20_000 : i % 200))
@@ -51,6 +56,7 @@ test('long commands on a large store give the same results as their individual o
     expect(results).toEqual(operations.map((operation) => reference.apply(operation)))
   }
 
+  // The store has become large enough to prefetch, and has as many keys as the reference.
   expect(machine.store.table.size).toBeGreaterThan(prefetchFrom)
   expect(machine.store.tree.count).toBe(reference.tree.count)
 })

@@ -39,7 +39,8 @@ function corruptAllButLastHeader(disk: VirtualDisk): void {
 }
 
 describe('a joined member that has lost its membership records', () => {
-  // The records from `first` up to but excluding `end` are corrupted. An `end` of -1 is the last record.
+  // The records from `first` up to but excluding `end` are corrupted. They are counted from 0, and -1 is the last one.
+  // In both cases, the damage includes the entries from which d has learned the membership.
   it.each([
     { lost: 'the first entries', first: 2, end: 3 },
     { lost: 'everything but the final mark', first: 0, end: -1 },
@@ -82,7 +83,7 @@ describe('problems that waiting cannot fix are reported', () => {
     cluster.startAll()
     addVoterAndWait(cluster, 'd')
 
-    // Kill d before a mark records that its last record was synced.
+    // Kill d before it writes a mark, so that its last record has a payload to corrupt. No entry then stays readable.
     cluster.puts(6, 9)
     expect(cluster.run(1_000, () => cluster.present('d').applied === cluster.present('a').applied)).toBe(true)
     cluster.kill('d')

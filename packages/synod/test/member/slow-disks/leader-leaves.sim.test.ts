@@ -11,7 +11,9 @@ import {
 // A leader whose disk is slower than those of the other voters is replaced quickly. An operator can also replace it
 // while all disks are slow.
 //
-// A new cluster is already running, and has the leader `leaderId`. `present(id)` returns a running member.
+// A new cluster is already running, and has the leader `leaderId`. `present(id)` returns a running member, and
+// `run(ms)` lets simulated time pass. `slowSync` is three election timeouts. A member notices a slow disk only while it
+// syncs, so each test starts a write.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each([
@@ -39,6 +41,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const [successor = ''] = cluster.followers()
     setSyncTime(cluster, cluster.members, 2 * slowSync)
     expectWritesAt(cluster, cluster.members)
+
+    // The transfer begins while a write is in flight.
     writeInBackground(cluster, leader)
     cluster.run(1)
 
@@ -47,6 +51,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const change = cluster.change(successor, { type: 'remove', id: leader })
 
     expect(cluster.present(successor).status.leading).toBe(true)
+    // Only a change that succeeds returns the new membership.
     expect(change).toHaveProperty('membership')
   })
 

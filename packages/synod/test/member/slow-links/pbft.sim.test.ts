@@ -5,7 +5,7 @@ import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/sl
 //
 // Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
 // returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `agree()` runs until
-// all members have the same state.
+// all members have the same state. A message takes 30 ms over a `regionalLink`.
 
 describe('PBFT between regions', () => {
   test('a write takes three message delays at the primary, and four at a backup', () => {
@@ -14,9 +14,12 @@ describe('PBFT between regions', () => {
     const atPrimary = timeWrites(['a'], { bytes: 100, count: 100, interval: 3 })
     const atBackups = timeWrites(['b', 'c'], { bytes: 100, count: 100, interval: 3 })
 
+    // The three messages are pre-prepare, prepare and commit. A backup must first send its request to the primary. The
+    // margin leaves time for syncs, but not for one more message.
     const messageDelay = regionalLink.roundTrip / 2
-    expect(Math.max(...atPrimary)).toBeLessThan(1.2 * (3 * messageDelay))
-    expect(Math.max(...atBackups)).toBeLessThan(1.2 * (4 * messageDelay))
+    const margin = 1.2
+    expect(Math.max(...atPrimary)).toBeLessThan(margin * (3 * messageDelay))
+    expect(Math.max(...atBackups)).toBeLessThan(margin * (4 * messageDelay))
   })
 
   test('a member has one command in flight while a peer runs an earlier release', () => {
@@ -50,8 +53,11 @@ describe('PBFT between regions', () => {
 test('PBFT keeps its primary if a large value must reach the only distant replica', () => {
   const { cluster, timeWrites } = startLedByA('pbft', { linksTo: { c: slowestLink } })
 
+  // Without b, a quorum of three needs c. Its link carries 10 Mbit/s, so the value takes more than a second to arrive.
   cluster.kill('b')
   const [latency] = timeWrites(['a'], { bytes: 1_400_000 })
+
   expect(latency).toBeLessThan(2000)
+  // The term is PBFT's view, so no view change has happened.
   expect(cluster.present('d').status.term).toBe(0)
 })

@@ -38,7 +38,6 @@ test('a backup that fails leaves the previous file and the member intact', async
   await expect(a.backup(file)).rejects.toThrow(SyntaxError)
 
   // Two more backups have paths that cannot be used.
-
   await expect(a.backup(join(cluster.root, 'missing', 'backup'))).rejects.toThrow('missing does not exist')
   await expect(a.backup(join(cluster.options('a', 'a').data, 'identity'))).rejects.toThrow(
     "replace a member's own file",
@@ -61,6 +60,7 @@ test('a sync of the machine’s files that ends after `close` is ignored', async
   const machine = { versions: counterInDatabase.versions, open }
   const a = await cluster.start({ ...cluster.options('a', 'a'), machine, snapshotEntries: 4 })
 
+  // Write until the member begins to sync the database, and close it while that sync is in flight.
   while (pending.length === 0) await a.propose(1)
   await a.close()
 

@@ -31,12 +31,14 @@ test.each(['a', 'b'])('an aborted call on %s is rejected only if it has not been
     await commands.add('first')
     const controller = new AbortController()
 
+    // The early call is aborted before it is sent. The late one is aborted after 1 ms, while it is in flight.
     const early = await commands.add('early', { signal: AbortSignal.abort() }).catch((error: unknown) => error)
     const late = commands.add('late', { signal: controller.signal }).catch((error: unknown) => error)
     await replicas.sleep(1)
     controller.abort()
     await replicas.sleep(1000)
 
+    // `Rejected` promises that a command is never applied. `Unknown` leaves that open, and the late one is applied.
     expect(early).toMatchObject({ name: 'Rejected', detail: { code: 'aborted' } })
     expect(await late).toMatchObject({ name: 'Unknown', detail: { code: 'aborted' } })
     expect(await queries.all()).toEqual(['first', 'late'])

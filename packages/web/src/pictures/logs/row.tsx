@@ -19,6 +19,7 @@ const termColorCount = 8
 interface LogProps extends PictureProps {
   readonly id: NodeId
   readonly look: LogLook | undefined
+  /** The log indexes that the table shows, one for each column. */
   readonly indexes: readonly number[]
   /** The leader's nextIndex for this member, if it is shown. */
   readonly next: number | undefined
@@ -86,14 +87,15 @@ export function Log(props: LogProps): JSX.Element {
 function LogEntry(props: LogProps & { readonly index: number; readonly cell: Cell }): JSX.Element {
   const { record, part, id, index, cell } = props
   const { text, note: term, isFirm: isCommitted } = cell
-  const { firm, open } = record.lens.table
+  // The protocol's own words for the two states. They are for screen readers: the class `unseen` hides them from view.
+  const { firm: committedWord, open: uncommittedWord } = record.lens.table
 
   const colorClasses = `term-${Number(term) % termColorCount}${isCommitted ? ' firm-entry' : ''}`
   return (
     <span class={`log-entry ${colorClasses} ${part(`entry-${index}`, id, `term-${term}`)}`} title={text}>
       {shows(props, 'term') && <b>{term}</b>}
       <Content text={text} />
-      <span class="unseen">{isCommitted ? firm : open}</span>
+      <span class="unseen">{isCommitted ? committedWord : uncommittedWord}</span>
     </span>
   )
 }

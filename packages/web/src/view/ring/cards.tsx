@@ -6,7 +6,8 @@
 // - `scene` is the current step of a lesson. It is undefined in free play, where there is no lesson.
 // - `part` returns the CSS class of a card that the lesson highlights.
 //
-// `lookAt` returns a member's visible state.
+// `lookAt` returns a member's visible state. `seating` has the members' places, and `space` lists the areas that are
+// taken. A card has a graphic at its top, the _head_, and two lines of text. Lengths are in SVG units.
 
 import type { NodeId } from 'synod/internal/core'
 import type { PictureProps } from '../../pictures/picture.ts'
@@ -21,6 +22,13 @@ import { square, type Box, type Space } from './space.ts'
 
 /** A longer line of a client's card is shortened to this many characters. */
 const textMax = 16
+/** How much wider and higher a card's box is than its contents. */
+const cardPadding = 10
+
+/** Cards keep this far from the center of a message's dot, of a small dot, and of a point on a trail. */
+const clearance = { dot: 14, smallDot: 5, trail: 6 }
+/** The points that stand for a message's trail, as shares of the way from its start to the dot. */
+const trailShares = [0.2, 0.4, 0.6, 0.8]
 
 export interface CardsProps extends PictureProps {
   /**
@@ -51,7 +59,9 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
   const place = ({ headWidth, ...card }: Draft): Card => {
     // The empty first line leaves space for the head.
     const { width, height } = space.sizeOf(['', ...card.lines])
-    const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
+    const size = { width: Math.max(width, headWidth) + cardPadding, height: height + cardPadding }
+
+    // The best place is near the owner, has a low `cardCost`, and covers little of the drawing and the messages.
     return {
       ...card,
       box: space.takeBest(seating.place(card.owner), size, cardCost(seating, card.owner), messageBoxes),
@@ -83,9 +93,11 @@ function tallyCard({ record, at, part, needs }: CardsProps, owner: NodeId, fontS
 
 /** A client's request (a call), and its outcome so far. */
 function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: number): Draft {
+  // `decision` is defined only for protocols that decide a single value, and is '' until the member has decided. There,
+  // a request is just a wish, because another client's value may win.
   const decision = decisionToTell(record, call.node, at)
-  // Where only one value is decided, a request is just a wish, because another client's value may win.
   const request = decision === undefined ? call.text : `wants ${call.text}`
+  // `status` is a CSS class, and `outcome` a text such as "waiting".
   const [status, outcome] = outcomeOf(call, at, decision)
 
   return {
@@ -108,10 +120,10 @@ function messageBoxesOf(props: PictureProps, seating: Seating): readonly Box[] {
 
   return dotsOf({ ...props, at: props.scene.at }, seating).flatMap(({ start, place, shape }) => {
     // A small dot, such as a heartbeat, has no trail.
-    if (shape === 'small') return [square(place, 5)]
+    if (shape === 'small') return [square(place, clearance.smallDot)]
 
-    const trail = [0.2, 0.4, 0.6, 0.8].map((share) => square(between(start, place, share), 6))
-    return trail.concat(square(place, 14))
+    const trail = trailShares.map((share) => square(between(start, place, share), clearance.trail))
+    return trail.concat(square(place, clearance.dot))
   })
 }
 

@@ -1,6 +1,8 @@
 // Draws one member on the playground's ring: a disc, and a status text such as "leader, term 2".
 //
-// `record` is the recorded run, `at` is the moment that is drawn, and a look is a member's visible state.
+// `record` is the recorded run, `at` is the moment that is drawn, and a look is a member's visible state. `seating` has
+// the members' places, and `space` lists the areas that are taken. `part` returns a CSS class if the lesson highlights
+// that element. Lengths are in SVG units.
 
 import type { JSX } from 'preact'
 import { isFrozen } from '../../recording/faults.ts'
@@ -17,20 +19,28 @@ export interface MemberProps extends StatusProps {
   readonly timerSpan?: number
 }
 
+/** The space that is kept free around a disc. It covers the timer's arc and the halo. */
+const discMargin = 11
+/** A text's width is only an estimate, so this multiple of it is kept free. */
+const statusWidthFactor = 1.08
+
 /** Marks a member's disc and status text as taken, so that no label is placed on them. */
 export function reserveMember(props: MemberProps): void {
   const { id, seating, space } = props
   const place = seating.place(id)
   const { lines, offset } = layOutStatus(props)
   const { width, height } = space.sizeOf(lines)
-  space.take(square(place, seating.radius + 11))
+  space.take(square(place, seating.radius + discMargin))
 
   // A box is given by its center, whereas the offset refers to the first baseline.
   const centerY = place.y + offset.y + height / 2 - space.fontSize
-  space.take({ x: place.x + offset.x, y: centerY, width: 1.08 * width, height })
+  space.take({ x: place.x + offset.x, y: centerY, width: statusWidthFactor * width, height })
 }
 
-/** One member on the ring: its disc, its status, its timer, and a badge if it is in both outlined quorums. */
+/**
+ * One member on the ring: its disc, its status and its timer. A lesson may outline two quorums to show that they
+ * overlap, and a member that `isInBoth` then gets a badge.
+ */
 export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX.Element {
   const { record, at, part, select, timerSpan, id, seating, isInBoth } = props
   const { radius } = seating
