@@ -15,14 +15,15 @@ const settings = (await receiveSettings()) as MallorySettings
 const { agreement, listen, memberKey, ownerKey } = settings
 const member = await startMember(settings)
 
-// Her real member listens at an address that she keeps to herself.
-// Its welcome message tells her the cluster's ID, which her false responses need.
+// Her real member listens at an address that she keeps to herself, `listen`. At the address that clients know, she runs
+// a `LyingPort`, which keeps their requests and sends false responses. Those need the cluster's ID, which her member
+// tells her when it welcomes a connection. `exchange` sends a request, and waits for a message of the given types.
 const noRequest = ''
 const welcome = await exchange(listen, noRequest, ['welcome'])
 const port = new LyingPort(String(welcome.head['cluster']), memberKey)
 await port.listen(agreement.clientAddresses['mallory'] ?? '')
 
-// A client sends each batch to all members that it has reached, so she gets Alice's payment with its signature.
+// A client sends each signed batch of commands to all members that it has reached, so she gets Alice's payment.
 // She looks for it each time that the parent process asks her to begin, and responds 'waiting' until she has it.
 let payment: string | undefined
 while (payment === undefined) {
@@ -42,9 +43,11 @@ async function outcomeOf(call: Promise<string>): Promise<string> {
 
 /** Asks her member to put a batch into the log, unless it is there already. */
 async function propose(batch: string): Promise<string> {
+  // `vouch` is the request of a signing client. With `proposes`, the member submits the batch itself.
   const request = messageOf({ type: 'vouch', id: 1, about: 'commands', proposes: true }, batch)
   const { head, value } = await exchange(listen, request, ['result', 'error'])
 
+  // The only valid batch that she has is Alice's payment, which has already been applied.
   if (head['type'] === 'result') return 'it is known, and is not applied again'
   return `rejected: ${(JSON.parse(value) as Error).message}`
 }

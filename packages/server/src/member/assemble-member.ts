@@ -15,7 +15,8 @@ import { failedCheckIn } from '../etcd/maintenance/failed-check.ts'
 
 /**
  * The largest snapshot that a member accepts from a peer. With PBFT, the store can grow to `budgetLimits.storeBytes`
- * whatever this member's quota is, and a snapshot is larger than the data in it.
+ * (2 GiB) whatever this member's quota is. A snapshot is larger than the data in it, so the limit is twice that size,
+ * plus 1 GiB.
  */
 const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 
@@ -42,18 +43,22 @@ export async function assemble(
   // Once the engine has started, its log shows whether a change of the users may be missing from the store.
   const restored = { mayLackUsersChange: false }
   const started = (): void => {
+    // These are the commands in the log that are not known to be committed. A member is `repairing` if its disk has
+    // lost records.
     const undecided = engine.undecided(member.engine.state)
     restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
   }
 
   // The cluster's _level_ says which features the members may use. With PBFT, a faulty member could propose to raise it
-  // before all members support the new level. So `raises` notes the membership at each entry when that is decided. When
-  // the store later applies a raise, it asks `raises` whether those members support the level.
+  // before all members support the new level. `raises` prevents that in two steps:
+  //
+  // 1. When a log entry is decided, the hook `decided` tells it who the members are at that entry.
+  // 2. When the store applies a raise in that entry, `admitsRaise` asks it whether those members support the level.
   const raises = new RaiseFilter()
-  machine.admitsRaise = (index, level) => raises.admits(index, level)
   const decided = (index: Index): void => {
     if (isByzantineEngine(member.engine)) raises.decided(index, member.engine.membershipAt(index), member.applied)
   }
+  machine.admitsRaise = (index, level) => raises.admits(index, level)
 
   const memberParts = memberPartsOf({
     ...parts,
@@ -65,6 +70,7 @@ export async function assemble(
       decided,
       callerOf: (context) => context.caller,
       sizeBytes: () => machine.store.sizeInUseBytes,
+      // True while a file in the data directory says that this member's data has differed from that of its peers.
       isDiverged: failedCheckIn(config.directory),
     },
     timing: { electionTimeoutMin: config.electionTimeout, heartbeatInterval: config.heartbeatInterval },

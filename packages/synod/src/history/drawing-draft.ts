@@ -18,7 +18,10 @@ const totalOrderLengthMax = 300_000
 const coveredInARowMax = 64
 
 /**
- * A `Drawing` that is being built. A call has two different numbers here:
+ * A `Drawing` that is being built. Call `add` for each call, `linearize` for each partition, and then `finish`. A
+ * _partition_ is a group of calls that is checked on its own, such as all calls on one key.
+ *
+ * A call has two different numbers here:
  *
  * - Its _drawn index_ is its position in `drawnCalls`, which covers all partitions.
  * - Its _search index_ is its position among the calls of its partition, as they were given to the search. An _order_
@@ -26,11 +29,11 @@ const coveredInARowMax = 64
  */
 export class Draft<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
-  /** The clients' names. */
+  /** The clients' names. Each client has one row of the timeline, its lane. */
   private readonly lanes = new NumberedTexts()
   private readonly drawnCalls: DrawnCall[] = []
   private readonly drawnIndexByCall = new Map<Call<Operation, Result>, number>()
-  /** The same by `timingKey`, which also finds a call that the model's `prepare` has copied. */
+  /** A model may replace calls with simplified copies before the search. A copy is found by its client and times. */
   private readonly drawnIndexByTiming = new Map<string, number>()
   private readonly partials: Partial[] = []
   /** The descriptions of the model's states. */
@@ -42,6 +45,7 @@ export class Draft<Operation, Result, State> {
     this.model = model
   }
 
+  /** Adds a call to the timeline. `mark` highlights it as part of a violation. */
   add(call: Call<Operation, Result>, mark: DrawnCall['mark']): void {
     const { client, operation, result, invoked, returned, outcome, reason } = call
     const lane = this.lanes.numberOf(client)
@@ -60,8 +64,12 @@ export class Draft<Operation, Result, State> {
     })
   }
 
-  /** Finds, for each call of a partition, the longest partial linearization that contains it. */
+  /**
+   * Finds, for each call of a partition, the longest partial linearization that contains it. `meter` counts what the
+   * search uses, and ends it at a limit. The orders that were found until then are still drawn.
+   */
   linearize(part: readonly Call<Operation, Result>[], meter: Meter): void {
+    // `arrange` prepares the search's input, and so gives the calls their search indexes.
     const problem = arrange(part, this.model)
     // For each search index, the longest order found so far that contains that call.
     const longest = problem.calls.map((): Int32Array => new Int32Array(0))
@@ -71,7 +79,8 @@ export class Draft<Operation, Result, State> {
     try {
       // The search calls `recordOrder` at each dead end. A complete order is no dead end, so it is recorded separately.
       const search = new Search(problem, this.model, meter, this.model.initial, recordOrder)
-      if (search.run(Infinity) === 'linearizable') recordOrder(search.linearization)
+      const unlimitedSteps = Infinity
+      if (search.run(unlimitedSteps) === 'linearizable') recordOrder(search.linearization)
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
     } finally {
@@ -94,11 +103,13 @@ export class Draft<Operation, Result, State> {
       const states = this.statesAlong(order, searchedCalls)
       this.partials.push({ order: Array.from(order, (searchIndex) => drawnIndexes[searchIndex] ?? -1), states })
 
+      // Link the calls for which this is the longest order to the new partial linearization.
       for (const [searchIndex, longestOrder] of longest.entries()) {
+        if (longestOrder !== order) continue
+
         const drawnIndex = drawnIndexes[searchIndex] ?? -1
         const drawn = this.drawnCalls[drawnIndex]
-        if (longestOrder === order && drawn !== undefined)
-          this.drawnCalls[drawnIndex] = { ...drawn, partial: partialIndex }
+        if (drawn !== undefined) this.drawnCalls[drawnIndex] = { ...drawn, partial: partialIndex }
       }
     }
   }
@@ -112,6 +123,7 @@ export class Draft<Operation, Result, State> {
   private statesAlong(order: Int32Array, searchedCalls: readonly Call<Operation, Result>[]): number[] {
     let state: State | undefined = this.model.initial
     const states = [this.stateId(state)]
+    // `step` returns undefined if a call is impossible. From then on there is no state, which is written as -1.
     for (const searchIndex of order) {
       const call = searchedCalls[searchIndex]
       if (state !== undefined && call !== undefined) state = this.model.step(state, call.operation, call.result)

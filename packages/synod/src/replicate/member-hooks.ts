@@ -22,7 +22,9 @@ export interface InnerParts {
 
 /** What the member needs of the replica around it. */
 export interface OuterParts {
+  /** The events to which the replica's other parts listen. */
   readonly signals: Signals
+  /** Whether the replica trusts its own state, and what it may do with it. */
   readonly state: ReplicaState
   /** Whether this member has calls in flight that it has forwarded to the leader to run. They bypass its own queue. */
   readonly hasForwardedCalls: () => boolean
@@ -42,34 +44,47 @@ export function hooksOf(
   inner: InnerParts,
   term: () => Term,
 ): MemberHooks<MachineContext> {
-  // `preface` reuses this writer for every entry.
+  // This writer is reused for every entry.
   const out = new Writer(128)
 
+  // The member begins each log entry with the operation that this returns. The `inputs` operation gives the entry's
+  // commands their time and random seed.
+  const preface = (): { operation: Uint8Array; context: MachineContext } => {
+    // `rules` says which features all members support. A _lineage_ names the cluster's new history after it has lost
+    // part of the old one, as in a restore from a backup.
+    const { rules } = inner.machine.state
+    const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
+
+    out.reset()
+    writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
+    // `control` is the writer's buffer.
+    return { operation: out.control.subarray(0, out.length), context: inputsContext }
+  }
+
   return {
+    // At startup: before the member opens its data directory, and afterward.
     prepare: (done) => loadEarlierFindings(inner, done),
     opened: () => signals.opened.emit(),
+
+    // A log entry was committed, or a peer's replica has sent a message.
     decided: (index, command) => signals.decided.emit({ index, command }),
     received: (from, bytes) => signals.received.emit({ from, bytes }),
-    hasRequests: hasForwardedCalls,
+
+    // The member works in steps called ticks. It is about to propose a tick's operations, or has finished the tick.
     proposing: () => signals.proposing.emit(),
     flushed: () => signals.ticked.emit(),
+
     // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
     isDiverged: () => state.isDoubted,
     defersSaving: () => !state.allows.saving,
-    lastCommandIndex: () => inner.machine.lastCommandIndex,
-    callerOf: (context) => context.caller,
-    // The member begins each log entry with the operation that `preface` returns. This `inputs` operation gives the
-    // entry's commands their time and random seed. After a restore from a backup, it also carries a _lineage_, which
-    // names the cluster's new history.
-    preface: () => {
-      const { rules } = inner.machine.state
-      const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
 
-      out.reset()
-      writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
-      // `control` is the writer's buffer.
-      return { operation: out.control.subarray(0, out.length), context: inputsContext }
-    },
+    // A graceful stop waits for the forwarded calls, and takes a snapshot unless one covers the last command.
+    hasRequests: hasForwardedCalls,
+    lastCommandIndex: () => inner.machine.lastCommandIndex,
+
+    // The client that waits for an operation. Internal operations have none, and are proposed first.
+    callerOf: (context) => context.caller,
+    preface,
   }
 }
 

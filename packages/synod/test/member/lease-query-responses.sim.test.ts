@@ -6,12 +6,17 @@ import { startLeaseCluster } from '../fixtures/member/lease-cluster.ts'
 //
 // `renew` sends a query from a follower, and returns the list to which its responses are added. Here the leader
 // responds with the lease's ID in place of the remaining seconds. A response of undefined means that it was given up.
+//
+// `cluster.present(id)` returns a running member, and `cluster.run` takes milliseconds. A query must prove that the
+// leader is still current. `followsRead` says that its sender has done so with a linearizable read. Without that, the
+// sender and the leader together must be a quorum.
 
 test('a renewal that the leader records first gets one response, after the record', () => {
+  // The leader must sometimes write a renewal to its log before it responds. The test holds up that write.
   const { cluster, leader, renew } = startLeaseCluster()
   const { leaseQueries } = cluster.present(leader)
   const waiting: ((seconds: number) => void)[] = []
-  // A query that `responder` declines goes to `recorder`, which returns true to respond after a log write.
+  // `responder` declines the query, so it goes to `recorder`. That accepts it, and keeps the callback that responds.
   leaseQueries.responder = () => undefined
   leaseQueries.recorder = (_, renewed) => {
     waiting.push(renewed)
@@ -21,6 +26,7 @@ test('a renewal that the leader records first gets one response, after the recor
   const responses = renew({ lease: 5n, followsRead: false })
   expect(responses).toEqual([])
 
+  // The write completes, and the lease has 60 seconds left.
   waiting[0]?.(60)
   cluster.run(50)
   expect(responses).toEqual([60])
@@ -31,9 +37,11 @@ test('a query without a response is given up after the retry interval, or when t
   // The leader ignores all queries.
   cluster.present(leader).leaseQueries.handleQuery = () => {}
 
+  // The first query waits longer than the retry interval.
   const lost = renew({ lease: 5n, followsRead: false })
   cluster.run(2000)
 
+  // The second waits only briefly, but the leader hands its leadership over.
   const orphaned = renew({ lease: 6n, followsRead: false })
   cluster.present(leader).transfer()
   cluster.run(100)
@@ -62,5 +70,6 @@ test('a response to a query from before a restart is not taken for a new one', (
     handle(...query)
     cluster.run(50)
   }
+  // A follower that numbered its queries from the start again would have taken the response for lease 5.
   expect(responses).toEqual([6])
 })

@@ -14,41 +14,21 @@ import { readable } from './readable.ts'
 export function recordPath(space: DescribedSpace, exploration: Exploration): string {
   const { model, start, path, property } = exploration
   const tape = new StepTape(model)
-
-  // `tape.sent` records a message, and returns a function that records its arrival. This map keeps those functions for
-  // the messages in flight. It is rebuilt for each state, and a message that it did not contain before is a new one.
-  let arrivalRecorders = new Map<Envelope<unknown>, () => void>()
-
-  // Records each node of a state, and the messages that are new in it. The model checker encodes a state as integers.
-  const recordState = (state: Int32Array): void => {
-    for (const node of space.participants(state)) tape.node(node.id, node.up ? node : undefined)
-
-    const previousRecorders = arrivalRecorders
-    arrivalRecorders = new Map()
-    for (const envelope of space.scene(state).messages) {
-      const { from, to, message } = envelope
-      // A node's messages to itself are not recorded.
-      if (from === to) continue
-
-      const recordArrival = previousRecorders.get(envelope) ?? tape.sent(from, to, message)
-      arrivalRecorders.set(envelope, recordArrival)
-    }
-  }
+  const recorder = new StateRecorder(space, tape)
 
   // Replaying an empty path gives the initial state.
   const { state: initial } = replay(space, start, [])
   if (initial === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
-  recordState(initial)
+  recorder.recordState(initial)
 
-  const { state: final = initial, at: stoppedAt } = replay(space, start, path, (nextState, event) => {
-    const { text, delivery } = space.happening(event)
+  const recordStep = (nextState: Int32Array, eventId: number): void => {
+    // `happening` describes an event. It has a `delivery` if the event is the arrival of a message.
+    const { text, delivery } = space.happening(eventId)
     tape.step(readable(text))
-    if (delivery !== undefined) {
-      const recordArrival = arrivalRecorders.get(delivery.envelope)
-      recordArrival?.()
-    }
-    recordState(nextState)
-  })
+    if (delivery !== undefined) recorder.recordArrival(delivery.envelope)
+    recorder.recordState(nextState)
+  }
+  const { state: final = initial, at: stoppedAt } = replay(space, start, path, recordStep)
 
   // If the protocol has changed since the path was found, the replay may stop early, at this index of the path.
   if (typeof stoppedAt === 'number')
@@ -58,4 +38,41 @@ export function recordPath(space: DescribedSpace, exploration: Exploration): str
   const propertyIndex = space.properties.findIndex(({ name }) => name === property)
   const isViolated = propertyIndex >= 0 && space.judge(final, 1 << propertyIndex) !== 0
   return tape.file(exploration, isViolated)
+}
+
+/** Writes successive states to a tape. A message that is in flight now, and was not before, has just been sent. */
+class StateRecorder {
+  private readonly space: DescribedSpace
+  private readonly tape: StepTape
+  /** The messages in flight in the latest state, each with the function that records its arrival. */
+  private inFlight = new Map<Envelope<unknown>, () => void>()
+
+  constructor(space: DescribedSpace, tape: StepTape) {
+    this.space = space
+    this.tape = tape
+  }
+
+  /** Records each node of a state, and the messages that are new in it. A state is encoded as integers. */
+  recordState(state: Int32Array): void {
+    const { space, tape } = this
+    for (const node of space.participants(state)) tape.node(node.id, node.up ? node : undefined)
+
+    const inFlightBefore = this.inFlight
+    this.inFlight = new Map()
+    for (const envelope of space.scene(state).messages) {
+      const { from, to, message } = envelope
+      // A node's messages to itself are not recorded.
+      if (from === to) continue
+
+      // `tape.sent` records a new message, and returns the function that records its arrival.
+      let onArrival = inFlightBefore.get(envelope)
+      if (onArrival === undefined) onArrival = tape.sent(from, to, message)
+      this.inFlight.set(envelope, onArrival)
+    }
+  }
+
+  recordArrival(envelope: Envelope<unknown>): void {
+    const onArrival = this.inFlight.get(envelope)
+    onArrival?.()
+  }
 }

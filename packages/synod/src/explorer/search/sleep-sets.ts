@@ -18,6 +18,9 @@ type Events = readonly number[]
 /** Stands for the previous event while a state's first one is being followed. Real event IDs are not negative. */
 const noEvent = -1
 
+/** Takes the place of the parent's index for an initial state. */
+const noParent = -1
+
 /** Why a search has stopped following events. A `limit` is `maxStates`, or the caller's request to stop. */
 type Cutoff = 'memory' | 'limit'
 
@@ -90,19 +93,21 @@ class SleepSearch {
     const decided = new Decided(space)
     const emptySetId = this.idOf([])
 
-    // Initial states have the parent -1, and no sleeping events.
-    const startsFit = withinMemory(() => space.starts((state) => this.reach(state, -1, emptySetId)))
+    // Push the initial states, in which no event sleeps. `withinMemory` returns false if memory ran out.
+    const startsFit = withinMemory(() => space.starts((state) => this.reach(state, noParent, emptySetId)))
     let cutoff: Cutoff | undefined = startsFit ? undefined : 'memory'
     let foundStopState = false
     let unexpanded = 0
 
     for (let taken = 1; visits.size > 0 && !foundStopState; taken++) {
+      // `pop` leaves the visit in the stack's own fields. A state is an array of `width` integers.
       visits.pop(space.width)
       const { state, index, sleepingId, wokenId } = visits
       const sleeping = this.sets.value(sleepingId)
       const isFirstVisit = wokenId === firstVisit
 
-      foundStopState = isFirstVisit && decided.examine(state, index, stop)
+      // A state's properties need to be checked only once. `examine` returns true if the search is to end here.
+      if (isFirstVisit) foundStopState = decided.examine(state, index, stop)
       if (known.size > maxStates) cutoff ??= 'limit'
 
       if (cutoff !== undefined) {
@@ -114,8 +119,8 @@ class SleepSearch {
       }
 
       if (taken % statesPerProgress === 0) {
-        const reply = yield { states: known.size, depth: 0 }
-        if (reply === false) cutoff ??= 'limit'
+        const shouldContinue = yield { states: known.size, depth: 0 }
+        if (shouldContinue === false) cutoff ??= 'limit'
       }
     }
 
@@ -133,6 +138,7 @@ class SleepSearch {
       // If memory ran out, one more state is unfinished: the one that was being expanded, which has left the stack.
       pending: unexpanded + visits.size + (cutoff === 'memory' ? 1 : 0),
       findings,
+      // This search does not check `eventually` properties, so it lists them all as unproven.
       unproven: unchecked(space).unproven,
       bytes: known.bytes,
     }

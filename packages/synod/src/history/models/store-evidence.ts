@@ -20,12 +20,13 @@ import { canCreateRevision, hasWritten, isWritingRequest } from './store-writes.
  * have filled. If a watch has observed that revision 4 set the key `a`, an unknown `put b` does not fit that gap.
  *
  * - A write that fits no gap had no visible effect, and is dropped.
- * - Any other is wrapped in a `within` operation, which lists the gaps that it fits.
+ * - Any other is wrapped in a `within` operation, which tells the model to try it only at the gaps that it fits.
  *
  * etcd's tests patch their histories for the same purpose, but they also invent a return time for an observed write
- * (etcd#19303, #19579). Here the write stays open, whenever it was observed.
+ * (etcd#19303, #19579). Here an unknown write never gets a return time.
  */
 export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: number): readonly StoreCall[] {
+  // A compaction discards old revisions. An unknown one is kept only if it may explain a `compacted` error.
   const calls = withoutIrrelevantCompactions(all)
   const { created, observedChanges, newestSeen } = collectEvidence(calls, firstRevision)
 
@@ -36,7 +37,8 @@ export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: num
 
   return mergeObservations(calls).flatMap((call) => {
     const { operation, result, outcome } = call
-    // A call that `explain` has made optional counts as unknown too, but it keeps its result, and is left as it is.
+    // To explain a violation, the checker marks completed calls as unknown, and sees whether the violation remains.
+    // Such a call still has its result, and is left as it is.
     const gotNoResponse = outcome === 'unknown' && result === undefined
     if (!gotNoResponse) return [call]
     // An unknown compaction creates no revision, and those that are left may be needed to explain an error.
@@ -92,11 +94,14 @@ function collectEvidence(calls: readonly StoreCall[], firstRevision: number): Ev
  */
 function lastRelevantRevision(calls: readonly StoreCall[], newestSeen: number): number {
   const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWritingRequest(operation))
+  // Each unknown write may have created one more revision after the newest that was seen.
   const highestPossible = newestSeen + unknownWrites.length
 
   const failedCalls = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
   if (failedCalls.some(({ operation }) => operation.type === 'txn')) return highestPossible
-  if (!failedCalls.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newestSeen
+
+  const hasCompactedError = failedCalls.some(({ result }) => result?.type === 'error' && result.error === 'compacted')
+  if (!hasCompactedError) return newestSeen
 
   // The second case: go up to the highest unknown compaction whose revision can have existed.
   return calls.reduce((last, { operation, outcome }) => {

@@ -8,7 +8,10 @@ import { strongConsensusSubject } from './strong-subject.ts'
 // Method: random simulator runs, and runs with a fixed number of permanent crashes.
 //
 // A failure detector of class S never suspects some correct process. One of class ◊S only does so eventually, and then
-// consensus needs a majority.
+// consensus needs a majority. `chandraTouegSubject` is the algorithm for ◊S, and `strongConsensusSubject` that for S.
+//
+// `drawPlan(subject, seed, options)` makes a random plan of faults and proposals, and `without: 'all'` leaves out the
+// faults. `simulate` runs a plan. It returns any `violation`, and `progress` if the required nodes have decided.
 
 const seeds = Array.from({ length: 6 }, (_, i) => i + 1)
 

@@ -24,6 +24,7 @@ const neverCommitted = Infinity
  */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
+  // `learnersNext` are the outgoing voters that stay on as learners.
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
   return { ...membership, outgoing: [], learners, learnersNext: [], autoLeave: false }
 }
@@ -89,6 +90,7 @@ export class ObservedMultiPaxos
 
   /** Describes the responses that an election has collected, for the report of a liveness violation. */
   get asks(): string {
+    // A canvasser asks whether the others would vote for it. A candidate then collects their promises (phase 1).
     const { role, votes, promises } = this.state
     if (role === 'canvasser') return `, canvasses with ${JSON.stringify(votes)}`
     return role === 'candidate' ? `, prepares with ${JSON.stringify(promises)}` : ''
@@ -99,13 +101,16 @@ export class ObservedMultiPaxos
    * is a record, so counting records covers those. Of the volatile state, they read only the fields below.
    */
   changed(): boolean {
+    // Take in the records that have been synced since the last call.
     this.applyDurable()
     const { role, promised, decided, stable, activeMembership, nextSlot, repair, reads, transfer, leader, snapshot } =
       this.state
     const seen = [
+      // The base class counts the member's starts, the records that it has written, and the changes of its disk.
       this.incarnation,
       this.persisted,
       this.diskChanges,
+      // These come from the engine's state. Here it matters only whether a value has changed, not what it means.
       promised.round,
       decided,
       stable,
@@ -127,7 +132,7 @@ export class ObservedMultiPaxos
 
   /**
    * Describes state that should be on disk but is not, or returns undefined. A member is exempt while some of its
-   * records are not synced, and while it is under repair, because it then reports its own losses.
+   * records are not synced. It is also exempt during a `repair`, in which it knows that its disk has lost records.
    */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined

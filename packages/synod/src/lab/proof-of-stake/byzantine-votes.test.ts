@@ -14,6 +14,8 @@ describe('pitfall N8: equivocating validators', () => {
     // Second instances of b and c use the same keys, and vote differently.
     const twins = new StakeWorld(['a', 'b', 'c', 'd'], { nodes: ['b', 'c'], signatures: world.signatures, slot: 8 })
     twins.pass(8)
+
+    // Meanwhile a is cut off and builds a branch of its own, while the original b and c build another.
     world.partition(['a'], ['b', 'c'])
     world.pass(8)
     const { chain, state } = world.node('a')
@@ -46,6 +48,7 @@ describe('pitfall N8: equivocating validators', () => {
 
     const { state } = world.node('b')
     const head = present(state.applied.at(-1), 'the chain has blocks')
+    // The tree of blocks has each validator's stake as of each block. a still has its initial stake, and d has none.
     const fullStake = 32_000_000
     expect(state.tree.entries[head.id]?.stakes).toMatchObject({ a: fullStake, d: 0 })
   })
@@ -62,7 +65,7 @@ test('pitfall N13: a vote for a distant epoch is dropped without verifying its s
     return true
   }
 
-  // The current epoch is 3, and votes are accepted up to the next one.
+  // After 12 slots, the current epoch is 3. Votes are accepted up to epoch 4, so 5 is the first that is too distant.
   for (const epoch of [5, 1000]) {
     const far = { ...vote, target: { epoch, root: vote.head } }
     node.receive({ type: 'vote', vote: far }, 'b')

@@ -34,9 +34,10 @@ export interface Side {
   readonly mistake: string | undefined
 }
 
-/** A branch at the first block of epoch 1. */
+/** A branch with the genesis block in slot 0, and empty blocks in slots 1 and 2. Slot 2 is the first of epoch 1. */
 export function firstSide(name: string, options: ProofOfStakeOptions): Side {
   const block = { ...genesisOf(options), id: 'genesis', parent: '' }
+  // A `TreeEntry` is a branch state together with its block, the block's height, and its place in the order of arrival.
   const head = { ...firstBranch(block.id, options), block, height: 0, arrival: 0 }
   const root = { name, head, reference: referenceGenesis(block.id, options), mistake: undefined }
   const inSlotOne = addBlock(root, [], options)
@@ -66,6 +67,8 @@ export function addBlock(side: Side, votes: readonly Vote[], options: ProofOfSta
   const difference =
     differenceOf(branch, reference) ??
     differenceOf(branchIn(nextEpoch, branch, block.id, options), referenceIn(nextEpoch, reference, options))
+
+  // The first mistake is kept. Every slot has a block, so the slot serves as the height and the order of arrival.
   const mistake = side.mistake ?? (difference === undefined ? undefined : `branch ${name} ${difference}`)
   return { name, head: { ...branch, block: withoutVotes, height: slot, arrival: slot }, reference, mistake }
 }

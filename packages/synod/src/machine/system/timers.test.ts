@@ -6,7 +6,7 @@ import { encodeValue } from '../values.ts'
 // and _waiting_ while some member's code lacks its command. These tests follow timers through those states.
 //
 // The machine's state is a text, to which a command appends `add`. `timers` lists the timers' names by state, and `sum`
-// is the checksum (digest) that members compare.
+// is the checksum (digest) that members compare. `run` applies a user's command, and `perform` an internal operation.
 
 test('timers fire once, in order and never early, unless they are replaced or cancelled', () => {
   const tester = new TextMachine()
@@ -72,7 +72,8 @@ test('at level 1, a failed timer is deleted', () => {
   expect(tester.timers).toEqual({ pending: [], waiting: [], failed: [] })
 })
 
-// Either limit allows two of the three failed timers.
+// Either limit allows two of the three failed timers. `failedTimersLength` limits the total length of their commands,
+// and each of those is the 14 characters {"fails":true}.
 test.each([{ failedTimers: 2 }, { failedTimersLength: 30 }])(
   'the oldest failure is dropped at the limit %o',
   (limit) => {
@@ -88,7 +89,8 @@ test('a timer does not fire in another version than the leader has checked', () 
   const tester = new TextMachine()
   tester.run({ schedule: emptyTimer('t') })
 
-  // The timer is due, but the leader has checked it for version 0, and the machine has version 1.
+  // The leader proposes to fire a timer only in the machine version for which it has checked the command. Here that is
+  // version 0, but the machine has version 1. `isAmongDialects` concerns differences between SQLite builds.
   tester.perform({ type: 'fireInVersion', version: 0, time: 1, isAmongDialects: false })
 
   expect(tester.timers).toMatchObject({ pending: ['t'] })
@@ -99,7 +101,8 @@ test('failed and waiting timers are in digests, snapshots and backups', () => {
   failTimers(tester, ['f'])
 
   // Put two timers straight into the table. A row's `value` is the encoded command, here of the form [name, input]. The
-  // command of w is named "gone", whereas p has that word only as its input.
+  // command of w is named "gone", whereas p has that word only as its input. `unchecked` is a second value that the
+  // checksum omits, and is not needed here.
   const { timers } = tester.machine.state.system
   timers.schedule({ name: 'w', time: 1, value: encodeValue(['gone', 5n], 'command'), unchecked: '' })
   timers.schedule({ name: 'p', time: 1, value: '["kept","gone"]', unchecked: '' })

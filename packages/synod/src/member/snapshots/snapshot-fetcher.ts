@@ -80,6 +80,7 @@ export class SnapshotFetcher {
     this.store = store
     this.limits = core.options.snapshots
     this.fetched = fetched
+    // A peer counts as offering for two retry intervals after its last offer.
     this.turns = limitsTransfers ? new SenderTurns(2 * this.limits.retry) : undefined
     this.bytesMax = limitsTransfers ? (this.limits.fetchBytesMax ?? defaultFetchBytesMax) : Infinity
     core.timers.on('fetch', () => this.repeat())
@@ -97,9 +98,13 @@ export class SnapshotFetcher {
     const { ports, timers } = this.core
     const now = ports.clock.now()
     this.turns?.offered(from, now)
+    // The store pauses for a while after a write has failed, as on a full disk.
     if (now < this.store.pausedUntil) return
 
+    // `reconsiderSender` may end the current fetch, which makes way for this offer.
     if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, from, now)
+
+    // In a Byzantine cluster, the next turn goes to the offering peer that has failed least often.
     if (this.isFetching || this.turns?.isNext(from, now) === false) return
 
     const turnEnds = now + (this.turns?.length ?? Infinity)
@@ -120,6 +125,7 @@ export class SnapshotFetcher {
     ports.disk.remove(fetchingFile, (error) => {
       if (error !== undefined && error.code !== 'not-found') return this.core.diskFailed(error)
       fetching.isWritable = true
+      // Send the first request, unless the fetch was given up in the meantime.
       if (this.fetching === fetching) this.restartRequests(fetching)
     })
     timers.ensure('fetch', this.limits.retry)
@@ -211,6 +217,7 @@ export class SnapshotFetcher {
     const contradictsEarlierSize = fetching.total !== unknownSize && fetching.total !== total
     if (contradictsEarlierSize) return this.giveUp(fetching)
 
+    // An earlier offset is a duplicate, and a later one follows a lost chunk. Neither is written.
     if (offset < fetching.received) fetching.duplicatedAt = clock.now()
     if (offset !== fetching.received) return
 
@@ -234,6 +241,7 @@ export class SnapshotFetcher {
     fetching.received += bytes.length
     fetching.progressAt = clock.now()
 
+    // This chunk may complete the whole file, or the oldest request.
     if (fetching.received >= total) this.verify(fetching)
     else if (fetching.received >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
   }
@@ -263,6 +271,8 @@ export class SnapshotFetcher {
     const digest = digests === undefined ? undefined : new StateDigest(digests)
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)
     readSnapshot(disk, fetchingFile, checksum, addPiece, (outcome) => {
+      // `outcome` is the file's header, or an error. An `unreadable` file counts as damaged, but any other disk error
+      // is fatal.
       if (this.fetching !== fetching) return
       if (outcome instanceof DiskError && outcome.code !== 'unreadable') return this.core.diskFailed(outcome)
 

@@ -5,7 +5,10 @@ import type { RaftNode } from './watched-state.ts'
 
 // What invariants.ts and membership-invariants.ts share.
 
-/** Describes a membership in a violation's message, such as "voters a b c, learners d". */
+/**
+ * Describes a membership in a violation's message, such as "voters a b c, learners d". Empty lists are left out.
+ * `autoLeave` means that a change of the voters will be completed without a further request.
+ */
 export function membershipText({ voters, outgoing, learners, learnersNext, joining, autoLeave }: Membership): string {
   const lists = Object.entries({ voters, outgoing, learners, learnersNext, joining })
   const parts = lists.filter(([, ids]) => ids.length > 0).map(([name, ids]) => `${name} ${ids.join(' ')}`)
@@ -25,16 +28,23 @@ export function trackNewEntries(): (node: RaftNode, visit: EntryCheck) => string
   return ({ id, state }, visit) => {
     const last = lastIndex(state)
     const term = termAt(state, last)
+
+    // Most events leave the end of the log unchanged, and then there is nothing to visit.
     let before = seen.get(id)
     if (before?.last === last && before.term === term) return undefined
+
+    // A node that is seen for the first time counts as having had an empty log.
     if (before === undefined) {
       before = { last: 0, term: undefined }
       seen.set(id, before)
     }
 
-    // If the previous last entry is gone, the log was truncated at an unknown point, so visit all of it.
+    // If the previous last entry is still there, only the entries after it are new. Otherwise the log was truncated at
+    // an unknown point, so visit all of it. The log begins after `compacted.index`, up to which a snapshot replaces it.
     const hasOldEnd = termAt(state, before.last) === before.term
     const first = hasOldEnd ? Math.max(before.last, state.compacted.index) + 1 : state.compacted.index + 1
+
+    // Update the node's record in `seen` for the next call.
     before.last = last
     before.term = term
 

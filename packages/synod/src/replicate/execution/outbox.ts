@@ -35,7 +35,10 @@ const messageBytes = 256 * 1024
 
 /**
  * With `execution: 'leader'`, only the leader runs commands. The outbox collects this member's calls during a tick (one
- * step of the member's work), and then sends them to the leader together. Each sending of a call is an _attempt_.
+ * step of the member's work), and then sends them to the leader together.
+ *
+ * Each sending of a call is an _attempt_. It has the number of the message that carried it, so that the leader can say
+ * which attempt it refuses. A `Call` has the command, its attempts so far, and in `sent` its deadline and its caller.
  */
 export class Outbox {
   private readonly parts: OutboxParts
@@ -99,8 +102,10 @@ export class Outbox {
     const { caller } = call.sent
     if (!this.owner.isUnfinished(call) || caller?.cancelled === true) return false
 
-    // The first comparison is a shortcut: a call cannot have lost more leaders than it has attempts.
-    return call.attempts.length < lostLeadersMax || lostLeaders(call, term) < lostLeadersMax
+    // A leader is _lost_ if it was replaced while it had the call. The command itself may have crashed it, so there is
+    // a limit. With fewer attempts than that limit, there is no need to count.
+    if (call.attempts.length < lostLeadersMax) return true
+    return lostLeaders(call, term) < lostLeadersMax
   }
 
   /** Passes a call directly to the intake, because this member leads. */
@@ -143,16 +148,19 @@ export class Outbox {
   /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
   private addToMessage(call: Call, now: number): boolean {
     const { out } = this
-    const { command, sent } = call
-    const { unvalidated } = sent
+    const { command } = call
+    // The command as the caller gave it, before a schema filled in defaults or dropped fields. Both forms are sent.
+    const { unvalidated } = call.sent
     const start = out.length
 
-    // The leader may have older code. `use` lets it check that it would not ignore a field of the input.
+    // `use` says which fields of the input this member's code uses. The leader may have older code, and can then check
+    // that it would not ignore one of them.
     const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
     writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
     // The whole request may exceed the limit for one command by a margin of `messageBytes`.
     if (out.length - start <= largeCommandBytes + messageBytes) return true
 
+    // Fail the call, and cut its request off the message again.
     this.owner.fail(call, tooLarge(out.length - start))
     out.length = start
     return false
@@ -160,10 +168,12 @@ export class Outbox {
 
   /** Records that a call was sent, and plans when to send it again. */
   private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
-    const halfTimeouts = halfTimeoutsUntilResend(call)
+    // The pause starts at half an election timeout. It doubles with each attempt, and is longer for a large command.
+    const pauseMs = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
 
     call.attempts.push({ number, term })
-    call.resendAt = now + (halfTimeouts * this.member.electionTimeout) / 2
+    call.resendAt = now + pauseMs
+    // Forget why the previous attempt was refused, if it was.
     call.refusal = undefined
   }
 }

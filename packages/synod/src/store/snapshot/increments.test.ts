@@ -18,10 +18,15 @@ function piecesOf(source: SnapshotSource): Uint8Array[] {
   return pieces
 }
 
-/** A lease checkpoint from the current leader that renews one lease. */
+/** The time to live of every lease, in seconds. Its value does not matter, because no step lets a lease expire. */
+const ttlSeconds = 9
+
+/** The operation with which the current leader records in the log, at `time`, that one lease is being renewed. */
 function checkpointOf({ leases }: Store, time: number, id: bigint): Operation {
-  const { term, clock } = leases
-  return { type: 'leaseCheckpoint', term, time, grantedThrough: clock, renewed: [id], renewableUntil: time + 9 }
+  // The store numbers its lease grants and ends, and `clock` is the last number. So this covers all grants so far.
+  const { term, clock: grantedThrough } = leases
+  const anyLaterTime = time + 9
+  return { type: 'leaseCheckpoint', term, time, grantedThrough, renewed: [id], renewableUntil: anyLaterTime }
 }
 
 const aKey = fc.constantFrom('a', 'b', 'c', 'd')
@@ -31,7 +36,7 @@ const aKey = fc.constantFrom('a', 'b', 'c', 'd')
  * - `compactBack` compacts to that many revisions before the newest.
  * - `save` takes an incremental snapshot.
  * - `lead` is a new leader's claim to the leases.
- * - `recover` skips revisions.
+ * - `recover` skips revisions, as a cluster does after it has lost part of its history.
  * - `upgrade` switches the store to the newer snapshot format.
  */
 const aStep = fc.oneof(
@@ -56,7 +61,7 @@ function operationFor(step: Exclude<Step, 'save' | 'recover'>, store: Store, ind
   if ('renew' in step) return checkpointOf(store, index, BigInt(step.renew))
   if ('put' in step) return put(step.put, `${index}`, { lease: BigInt(step.lease) })
   if ('delete' in step) return remove(step.delete)
-  if ('grant' in step) return { type: 'leaseGrant', id: BigInt(step.grant), ttlSeconds: 9 }
+  if ('grant' in step) return { type: 'leaseGrant', id: BigInt(step.grant), ttlSeconds }
   if ('revoke' in step) return { type: 'leaseRevoke', id: BigInt(step.revoke) }
   return { type: 'compact', revision: Math.max(0, store.revision - step.compactBack), physical: true }
 }
@@ -126,8 +131,8 @@ test('a snapshot and its incremental snapshots restore every readable revision',
       reclaimAll(machine.store)
       expect(restored.store.sizeInUseBytes).toBe(machine.store.sizeInUseBytes)
 
-      // The original store keeps the keys that were deleted in its compacted revision. Only the newer format can
-      // include those, which `sharesCompactedRevision` reports. Otherwise the keys and total sizes may differ.
+      // A key that was deleted in the very revision of the last compaction stays in the original store. A snapshot has
+      // such keys only in the newer format, which `sharesCompactedRevision` reports. So the remaining checks need that.
       if (!machine.store.sharesCompactedRevision) return
       expect([...restored.store.keys.keys()]).toEqual([...machine.store.keys.keys()])
       expect(restored.store.sizeBytes).toBe(machine.store.sizeBytes)

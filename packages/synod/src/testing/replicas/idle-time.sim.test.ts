@@ -47,6 +47,7 @@ test.each([{ ...calm, members: ['a'] }, { ...calm, engine: 'multi-paxos' } as co
 
       await replicas.heal()
       const delays = await replicas.replica().queries.delays()
+      // The timer has fired on days 7, 14, 21 and 28.
       expect(delays).toHaveLength(4)
       const delayMaxMs = setting.disturbances ? 20_000 : 1000
       expect(Math.max(...delays)).toBeLessThan(delayMaxMs)
@@ -96,7 +97,8 @@ test('a failing effect is retried every minute during a long sleep', async () =>
     await replicas.sleep(60.5 * minute)
   })
 
-  // The pause doubles at first, so seven attempts take 63 seconds. After that there is one each minute.
+  // The pause doubles at first, so the first seven attempts are at 0, 1, 3, 7, 15, 31 and 63 seconds. After that there
+  // is one each minute, and 59 of those fit into the rest of the 60.5 minutes.
   expect(attempts).toBe(7 + 59)
 })
 

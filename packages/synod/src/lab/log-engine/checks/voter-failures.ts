@@ -69,18 +69,26 @@ export class VoterFailures<Simulated extends Inspected> {
     return !stalled && waiting.length === 0
   }
 
-  /** Returns why `observer` must not count the voter `id`, or undefined if it cannot have noticed a reason yet. */
+  /**
+   * Returns how the voter `id` has failed, if `observer` has had enough time to notice, and so must no longer count it
+   * as a working voter. Otherwise returns undefined.
+   */
   failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
     const { member, life, syncs, received } = this.world.node(id)
-    // `received` counts a machine's messages from each peer. If the count stays the same, that peer has sent nothing.
-    const framesHeard = this.world.node(observer).received.get(id)
+    // A member judges itself too, but only a peer can be silent or cut off.
     const isPeer = id !== observer
-    if (isPeer && facts.noteAndAge(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
+    if (isPeer) {
+      // `received` counts a machine's messages from each peer. While the count stays the same, that peer is silent.
+      const framesHeard = this.world.node(observer).received.get(id)
+      const silentInspections = facts.noteAndAge(`${id} sent ${framesHeard}`)
+      if (silentInspections > timeoutsToNotice.silence) return 'is silent'
+    }
 
     // The remaining failures are visible only through the voter's own reports. A Byzantine voter may lie in those.
     if (member === undefined || this.cluster.liars.has(id)) return undefined
 
-    // These facts age only while the voter is able to notice and report them. A restart changes its `life`.
+    // Each fact below contains a counter, so it stays true only while that counter is stuck. It ages only while the
+    // voter is able to notice and report it. A restart changes the voter's `life`, and so resets the age.
     const hasLongBeenTrue = (fact: string): boolean =>
       facts.noteAndAge(`${id} ${life} ${fact}`, this.canNotice(id)) > this.inspectionsToNotice
     if (isPeer && hasLongBeenTrue(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`

@@ -112,6 +112,8 @@ export class Reverts {
 
     // Tell the simulator that this run has put the check to the test.
     check.markInForce()
+
+    // The witness is "welcomed by" the reverted member once that member has accepted its handshake.
     const hasAcceptedWitness = witnessMachine.welcomedBy.has(reverted)
     if (handlesMessages && hasAcceptedWitness)
       check.fail(`${reverted} runs on an older copy of its disk, but accepted ${witness}, which has seen later writes`)
@@ -144,7 +146,10 @@ export class Reverts {
     const place = this.placeOfCopy(id)
     if (place === undefined) return () => false
 
-    return () => this.areAllWitnesses(id, place) && this.tryRevert(id, place, { isHarmless: false })
+    return () => {
+      if (!this.areAllWitnesses(id, place)) return false
+      return this.tryRevert(id, place, { isHarmless: false })
+    }
   }
 
   /**
@@ -162,7 +167,8 @@ export class Reverts {
 
       const isHarmless = context.persisted(id) === persistedAtCopy
       const willBeNoticed = !context.isByzantine && witnessesOf(id, place, this.members).length > 0
-      return isHarmless && willBeNoticed && this.tryRevert(id, place, { isHarmless })
+      if (isHarmless && willBeNoticed) return this.tryRevert(id, place, { isHarmless })
+      return false
     }
   }
 
@@ -174,6 +180,7 @@ export class Reverts {
     const member = this.members.get(id)
     if (member?.watermarks?.saved === undefined || this.unnoticed !== undefined) return undefined
 
+    // The epoch counts the member's starts, and the position says how far it has written.
     const { epoch, position } = member.journal
     return { epoch, position }
   }
@@ -190,6 +197,7 @@ export class Reverts {
     if (this.unnoticed !== undefined) return false
 
     this.unnoticed = { id, witnesses: witnessesOf(id, place, this.members), isHarmless }
+    // The member's last process knew things that the copy lacks. Until it starts again, an empty stand-in replaces it.
     this.members.set(id, blankMember(place))
     return true
   }

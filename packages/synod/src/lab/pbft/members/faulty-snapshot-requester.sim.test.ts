@@ -24,6 +24,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
 
   // In each round, d asks for the old snapshot, 20 puts cause a new one, and 20 s pass. Once the snapshot has been
   // replaced, further requests do not extend the 30 s for which a keeps it. So it survives only two rounds.
+  // `snapshots.store` has a's snapshot files, and `status.compacted` is the index up to which it has discarded its log.
   const offsetBeyondTheEnd = 1e9
   const request = { type: 'fetch', index: old.index, term: 0, offset: offsetBeyondTheEnd } as const
   const kept: { file: boolean; log: boolean }[] = []
@@ -52,7 +53,8 @@ test('a member reads one snapshot chunk at a time for a peer, however often the 
     offset: 1,
   } as const
 
-  // Each burst of 100 requests causes just one more read.
+  // `serve` handles a request as if it had come from d. The first of each burst starts a disk read, and the other 99
+  // arrive while that read is in progress. So each burst causes just one more read.
   for (const round of [1, 2]) {
     cluster.act('a', () => {
       for (let i = 0; i < 100; i++) snapshots.server.serve('d', request)

@@ -15,6 +15,7 @@ describe("hashicorp/raft's fuzzy", () => {
 
     for (let i = 1; i <= 20; i++) {
       const leader = world.leader() ?? 'a'
+      // The leader is cut off before it can commit this command. The others then decide one with a different number.
       world.propose(leader, i)
       const others = five.filter((id) => id !== leader)
       world.partition(others)
@@ -48,8 +49,9 @@ describe("hashicorp/raft's fuzzy", () => {
     for (const id of ['d', 'e']) {
       world.add(id)
       world.start(id)
-      const unusedSequence = world.members.size
-      agree(world, unusedSequence, three)
+      // Decide a command first, so that there is a settled leader. The number of members is a new number each time.
+      const newCommand = world.members.size
+      agree(world, newCommand, three)
       const leader = present(world.leader(), 'there is a leader')
       // An accepted change returns the index of its entry.
       expect(world.change(leader, { type: 'addVoter', id, contact: '' })).toHaveProperty('index')
