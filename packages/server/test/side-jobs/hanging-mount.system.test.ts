@@ -16,8 +16,12 @@ import {
 } from '../fixtures/side-jobs/single-member.ts'
 
 // A side job (logs, the audit log, backups, certificate reloads) never keeps a member from starting, serving or
-// stopping, even if system calls on its files hang. `HangingMount` is such a directory for the processes that get its
-// `env`, so it is passed as their options. It needs gcc to be built. `said(pattern)` waits until a process logs that.
+// stopping, even if system calls on its files hang.
+//
+// `HangingMount` is a directory in which such calls can be made to hang. It affects only the processes that are given
+// it as their last argument, and it needs gcc to be built. `sideJobFlags` puts the audit log, the backups, and the four
+// logs a.log to d.log into a directory. `startRedirected` sends a member's own output to a file. `said(pattern)` waits
+// until a process logs that.
 
 describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
   test('a member serves, handles signals, and later writes the lines that have waited', async () => {

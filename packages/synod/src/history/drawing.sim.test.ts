@@ -30,6 +30,7 @@ describe('a timeline', () => {
       { lane: 0, text: 'read → 9', mark: 'blocked' },
       { lane: 2, outcome: 'rejected' },
     ])
+    // The write that timed out may take effect at any later time, so it has no end.
     expect(drawing.calls[1]).not.toHaveProperty('to')
   })
 
@@ -49,6 +50,8 @@ describe('a timeline', () => {
       const statesAfterSteps = partial.states.slice(1).map((index) => states[index])
       return partial.order.map((index, step) => `${calls[index]?.text}: ${statesAfterSteps[step]}`)
     }
+
+    // The longest valid orders have the two writes that were not rejected. No order can explain the read.
     expect(stepsThrough('write 1')).toHaveLength(2)
     expect(stepsThrough('write 2')).toContain('write 2: 2')
     expect(stepsThrough('read → 9')).toBeUndefined()

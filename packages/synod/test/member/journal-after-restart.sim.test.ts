@@ -9,7 +9,9 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // term.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `agree()` runs until all members have the same state.
+// `present(id)` returns a running member. `run(ms, condition?)` lets time pass, and stops early once the condition
+// holds. `agree()` runs until all members have the same state. A `BackgroundClient` submits numbers without waiting for
+// their outcomes.
 
 /** Starts a cluster whose disks may become slow while it runs. A sync time of undefined makes a disk fast again. */
 function clusterOfSlowDisks(): {
@@ -36,12 +38,13 @@ describe('after a restart', () => {
 
     // Each round queues records in one term, begins the next term before they are written, and restarts the member.
     for (let round = 0; round < 6; round++) {
-      // More than half a segment's worth waits behind one sync, so every second round or so the next segment begins.
+      // 100 writes, 1 ms apart, pile up behind one sync of 200 ms. They fill more than half a segment, so a new segment
+      // begins in about every second round.
       setSyncTime(slow, 200)
       client.submitSeries({ first: 1_000 * round, count: 100, interval: 1 })
       cluster.run(110)
 
-      // While those records wait, start a new term, which the next segment's head records.
+      // A leadership transfer starts a new term while those records wait. The next segment's head has the new term.
       cluster.present(cluster.leader() ?? 'a').transfer()
       cluster.run(300)
 
@@ -70,8 +73,9 @@ describe('after a restart', () => {
     cluster.run(700, () => cluster.members.some((id) => id !== old && cluster.present(id).status.leading))
     cluster.run(60)
 
-    // The new leader's entry shows that both are lost. They are requeued, and later operations join their batch. The
-    // journal has yet to write the second command, whose bytes must not change when that batch grows.
+    // The old leader learns from the new one that both commands are lost. It queues their operations again, and the
+    // next six writes join that batch. Its slow journal has yet to write the second command. If the growing batch
+    // changed that command's bytes, the restart would find a damaged record.
     cluster.heal()
     cluster.run(100)
     for (let value = 200; value < 206; value++) {

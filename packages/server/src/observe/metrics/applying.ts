@@ -7,7 +7,7 @@ import { durationBounds } from 'synod/internal/runtime'
 export class ApplyMeters {
   /** Seconds per command, including the responses to this member's clients. */
   readonly applying: Histogram = new Histogram(durationBounds)
-  /** Operations per command, for the commands that this member proposed. */
+  /** Operations per command, for the commands that this member proposed. The 14 buckets end at 1, 2, 4, … 8,192. */
   readonly batches: Histogram = new Histogram(doublingBounds(1, 14))
   /** How many commands took longer than a tenth of a second. */
   slow = 0

@@ -9,8 +9,11 @@ import type { Original } from './redirect.ts'
 // that process can run. So we patch the methods that add and remove listeners, and wrap each listener in a `Delivery`.
 //
 // Most emitters, such as streams, are private to the process that created them, and their listeners are left alone. An
-// emitter counts as shared once a process other than its creator adds a listener or emits an event. `userProcess`
-// returns the running process, unless that is a cluster member: members share no objects.
+// emitter counts as shared once a process other than its creator adds a listener or emits an event.
+//
+// `running` is the `AsyncLocalStorage` that holds the running process. `userProcess` returns that process too, unless
+// it is a cluster member: members share no objects.
+// `replace(object, name, (original) => replacement)` patches a method.
 
 /**
  * A listener, or a wrapper around one. By Node.js's convention, a wrapper has the original in its field `listener`, and
@@ -65,8 +68,10 @@ function wrapAddedListeners(): void {
       (original) =>
         function (this: EventEmitter, event: string, listener: Listener) {
           const process = userProcess()
-          const isShared = process !== undefined && (creators.get(this) !== process || subscriptions.has(this))
-          return original.call(this, event, isShared ? subscribe(process, this, event, listener) : listener)
+          if (process === undefined) return original.call(this, event, listener)
+
+          const isPrivate = creators.get(this) === process && !subscriptions.has(this)
+          return original.call(this, event, isPrivate ? listener : subscribe(process, this, event, listener))
         },
     )
   }
@@ -125,8 +130,9 @@ function wrapExistingListeners(creator: Process, emitter: EventEmitter, event: s
   const areAllWrapped = [listeners].flat().every((listener) => wrappers.has(listener))
   if (areAllWrapped) return
 
-  // `subscribe` must run in the listener's process, and we are in the emitting one.
-  const wrap = (listener: Listener): Listener => running.run(creator, subscribe, creator, emitter, event, listener)
+  // `subscribe` must run in the listener's process, and we are in the emitting one. `running.run` switches over.
+  const wrap = (listener: Listener): Listener =>
+    running.run(creator, () => subscribe(creator, emitter, event, listener))
   if (Array.isArray(listeners)) Object.assign(listeners, listeners.map(wrap))
   else events[event] = wrap(listeners)
 }
@@ -137,7 +143,7 @@ function wrapExistingListeners(creator: Process, emitter: EventEmitter, event: s
  * 1. `wrapper` runs at once, in the emitting process. A `once` listener leaves the emitter here, so that it gets no
  *    second event.
  * 2. `delivery` switches to the listener's process. If that is paused, it holds the event until the process resumes.
- * 3. `listener` runs. A `once` subscription is canceled only here, because an event that is still held would be lost.
+ * 3. `listener` runs. A `once` subscription is canceled only now, because canceling drops any event that is still held.
  *
  * The `subscription` ties the wrapper to the process, so that it is removed from the emitter when the process ends.
  */
@@ -168,6 +174,7 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     event,
     wrapper,
     description: 'a listener on a shared emitter',
+    // As for a timer or a socket, `hasRef` says whether the subscription keeps its process from exiting.
     hasRef: () => isOfAnotherProcess(emitter, process) && emitter.rawListeners(event).includes(wrapper),
     cancel() {
       delivery.isCanceled = true

@@ -6,8 +6,17 @@ import type { Transitions } from './transitions.ts'
 /**
  * Builds the symmetry reduction of an `ActorSpace`, which merges states that differ only in node names.
  *
- * A state is an array of integers. Its first _slots_ hold the ID of each node's state, the ID of the history, and the
- * used budget. From `bitsStart` on, it has a bit for each message in flight.
+ * A state is an array of integers. Large values are stored once in a table, and the state has only their IDs. With two
+ * nodes, it looks like this:
+ *
+ *     slot 0      slot 1      slot 2     slot 3        from `bitsStart` on
+ *     a's state   b's state   history    used budget   one bit for each message, set while it is in flight
+ *
+ * The history is what the properties remember of earlier events, and the budget counts events such as crashes.
+ *
+ * Swapping the names a and b swaps slots 0 and 1. It also changes each value that mentions a name, and so that value's
+ * ID. To find the new ID, we look the value up, rename it, and get the ID of the result. `transitions` has the tables
+ * for the nodes' states and the messages, and `histories` is the table for histories.
  */
 export function createSymmetry<P extends Participant, Env extends EnvironmentOf<P>, History>(
   { network, nodes }: System<P, Env, History>,
@@ -27,13 +36,17 @@ export function createSymmetry<P extends Participant, Env extends EnvironmentOf<
     component: (id, slot) => {
       const isNodeSlot = slot < historySlot
       if (isNodeSlot) {
-        const renamedNode = names.image(transitions.image(id))
-        return transitions.component(names.slot(slot), renamedNode)
+        // A node's state is called its image, and the ID of an image its component.
+        const image = transitions.image(id)
+        const renamedImage = names.image(image)
+        return transitions.component(names.slot(slot), renamedImage)
       }
 
       // The budget and an absent history contain no names.
       if (slot > historySlot || histories.size === 0) return id
-      return histories.number(names.rename(histories.value(id)))
+
+      const renamedHistory = names.rename(histories.value(id))
+      return histories.number(renamedHistory)
     },
     // The new ID of a message.
     item: (envelope) => transitions.envelopes.renamed(envelope, names),

@@ -21,6 +21,7 @@ import { cachedSteps, stateWithInitialValue } from './byzantine-steps.ts'
 
 /** Builds the model: the initial state, the steps that are possible in each state, and the properties to check. */
 export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null, never> {
+  // The first `ones` participants start with 1, and the others with 0. The liars are the last of the six `ids`.
   const { ones, liars } = bounds
   const honest = ids.slice(0, ids.length - liars)
   const processes = honest.map((_, i) => stateWithInitialValue(i < ones ? 1 : 0))
@@ -37,8 +38,10 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
       for (const [i, process] of state.processes.entries()) {
         if (process.decided !== undefined) continue
 
+        // `peersOf` collects the votes that this participant can receive. Each step has a description, and the
+        // participant's next state.
         const steps = stepsOf(idAt(i), process, peersOf(process, state))
-        for (const [text, next] of steps) take(text, { process: [i, next] })
+        for (const [description, nextState] of steps) take(description, { process: [i, nextState] })
       }
     },
     // An `always` property must hold in every state, and a `sometimes` property in at least one.
@@ -71,6 +74,7 @@ function groupInvariants(): { kind: 'always'; name: string; broken: (state: Stat
   return benOrInvariants
     .filter(({ name }) => groupInvariantNames.has(name))
     .map((invariant) => {
+      // `inOneSituation` turns an invariant, which watches a whole run, into a check of a single state.
       const { kind, name, broken } = inOneSituation<BenOrState, null>(invariant)
       return { kind, name, broken: (state: State) => broken({ nodes: nodesOf(state), history: null }) }
     })
@@ -131,6 +135,7 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
 export const explorableByzantineBenOr: Explorable = describeModel({
   name: 'ben-or-byzantine',
   description: 'Ben-Or with one Byzantine node of six; each exchange is one step',
+  // `integer` takes a help text, a default, a minimum and a maximum.
   bounds: {
     ones: integer('Number of nodes that start with 1; the others start with 0', 2, 0, 5),
     rounds: integer('Highest round', 2, 1, 9),

@@ -9,19 +9,21 @@ import { ProducerWorld } from './producer-world.ts'
 const four = ['a', 'b', 'c', 'd']
 
 test('a producer leaves its longer branch for one on which it was elected as the only producer', () => {
+  // All four start as producers, but an election has only one winner. Everybody votes for c, which is then cut off.
   const world = new ProducerWorld(four, { rules: { producers: 1 } })
   for (const id of four) world.ask(id, (node) => void node.elect(['c']))
   world.deliverAll()
   world.partition(['c'], ['a', 'b', 'd'])
 
-  // The others elect c, and stop producing as soon as that schedule begins. c does not see it begin, and keeps its old
-  // turns, so its own branch grows longer.
+  // On the others' branch, the election takes effect. Only c may produce there from then on, so that branch stops
+  // growing. On c's own branch it does not take effect, so c keeps its old turns, and that branch grows longer.
   world.pass(60)
   const a = world.node('a').state
   const c = world.node('c').state
   expect(c.applied.length).toBeGreaterThan(a.applied.length)
   const decidedBefore = a.decided.length
 
+  // All nodes must end up with the same newest block, and decide more. `a` is a live view of the node's state.
   world.heal()
   world.pass(30)
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
@@ -39,5 +41,6 @@ test('two of four producers make no block irreversible, and all converge after t
   world.heal()
   world.pass(24)
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
+  // The 24 turns since the partition have each added a block, and all but the newest few are irreversible.
   expect(Math.min(...four.map(decidedCount))).toBeGreaterThan(20)
 })

@@ -17,7 +17,8 @@ export const pace: Milliseconds = 1000
 const heartbeatInterval = { intervalMin: pace / 20, intervalMax: pace / 10 }
 /**
  * The accrual detector turns a silence into a level of suspicion, φ, based on the last `samples` intervals between
- * heartbeats. Until it has any, it assumes the `expected` interval. It computes φ every `lookEvery` milliseconds.
+ * heartbeats. Until it has any, it assumes the `expected` interval, whose 77 ms are near the middle of the range
+ * above. It assumes a standard deviation of at least `deviationMin`, and computes φ every `lookEvery` milliseconds.
  */
 const accrualOptions = { expected: pace / 13, samples: 100, deviationMin: pace / 100, lookEvery: pace / 50 }
 const timeouts: readonly Milliseconds[] = [150, 300, 600, 1200]
@@ -45,7 +46,7 @@ export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
 ]
 
 /**
- * P suspects a process whose heartbeat is more than `delayMax` late, and must never be wrong. Before its liveness
- * check, the simulator cuts all links for 4 × `pace`, so `delayMax` must be longer than that.
+ * The perfect detector suspects a process whose heartbeat is more than `delayMax` late, and must never be wrong. Before
+ * its liveness check, the simulator cuts all links for 4 × `pace`, so `delayMax` must be longer than that.
  */
 export const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...heartbeatInterval, delayMax: 6 * pace }

@@ -25,6 +25,7 @@ export function describeSends<Message>(
   return [...receivers].map(([text, to]) => `${text} to ${to.join(', ')}`).join('; ')
 }
 
+/** Lists what one node receives in a round, and what misses the round: "attack; too late comes retreat". */
 export function describeDelivery<Message>(
   { describeMessage }: Describes<Message>,
   received: readonly Incoming<Message>[],

@@ -4,7 +4,8 @@ import { DecidedMembership, quorumOfAll } from '../log-engine/store/decided-memb
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
 
 // The simulator's liveness check picks a core: a minimal set of members that must make progress after the faults. It
-// must have a quorum of every membership that `ObservedMultiPaxos.known` reports as possibly still needed.
+// must have a quorum of every set of voters that may still be needed. `ObservedMultiPaxos.known` reports the
+// memberships in one member's state, `pendingVoterSets` derives those sets, and `quorumOfAll` picks the core.
 test('the core includes the old voters if no member remembers that the new ones were chosen', () => {
   const oldVoters = simpleMembership(['a', 'b'])
   const newVoters = simpleMembership(['b'])
@@ -18,8 +19,11 @@ test('the core includes the old voters if no member remembers that the new ones 
   // voters must therefore choose the removal again.
   const log = [{ value: { membership: newVoters } }]
   const state = { activeMembership: { index: 0, membership: oldVoters }, decided: 0, compacted: 0, log }
-  // The getter `known` reads nothing but `this.state`, so `Reflect.get` runs it with `{ state }` as `this`.
-  const known = Reflect.get(ObservedMultiPaxos.prototype, 'known', { state })
+
+  // The getter `known` reads nothing but `this.state`, so it can run on a stand-in. `Reflect.get` calls a getter with
+  // its third argument as `this`.
+  const restartedMember = { state }
+  const known = Reflect.get(ObservedMultiPaxos.prototype, 'known', restartedMember)
 
   const neededVoterSets = decided.pendingVoterSets([known])
   const candidatesByPreference = ['b', 'a']

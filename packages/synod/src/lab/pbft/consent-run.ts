@@ -18,6 +18,12 @@ import { checkStoredHandover } from './stored-handover.ts'
 //
 // `newestOf` returns the state of the replica that has got furthest. In that state, `replicas` lists the current
 // voters, and `configuration` counts the changes of voters.
+//
+// The base class provides `quorumCheck`, which checks that no change leaves the cluster without a working quorum. It
+// exists only in runs whose members share their health.
+
+/** How long the administrator waits for the members' responses. `pace` is the run's time scale, of one second. */
+const administratorTimeout = 10 * pace
 
 /** A simulated run of the store, extended by membership changes that need the members' consent. */
 export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
@@ -48,7 +54,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     // The node that the simulator has chosen is ignored, because the administrator asks the voters.
     const { world } = this.context
-    const { change, few } = operation as RequestedChange
+    const { change, few: asksTooFew } = operation as RequestedChange
     const { replicas: voters } = newestOf(this.observers.values())
 
     if (change.type === 'remove') {
@@ -59,12 +65,11 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       this.leaving.add(change.id)
     }
 
-    // Tell the check that no change may leave the cluster without a quorum. It is never told of a response, because
-    // the change can still take effect afterwards.
+    // The check is told of the request, but never of a response, because the change can still take effect afterwards.
     this.quorumCheck?.requested([change])
 
-    // With `few`, only the first voter is asked, and the faulty ones, which consent to everything.
-    const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
+    // Some requests go only to the first voter and to the faulty ones, which consent to everything.
+    const asked = asksTooFew ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
 
     let unanswered = asked.length
     const answered = (): void => {
@@ -73,7 +78,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     }
 
     // If some member never responds, the administrator times out. The members are asked one millisecond apart.
-    world.schedule.after(10 * pace, () => answer('unknown'))
+    world.schedule.after(administratorTimeout, () => answer('unknown'))
     for (const [i, id] of asked.entries())
       world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
   }
@@ -95,7 +100,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     const send = (request: MembershipChange, onOutcome: ChangeAnswer): void =>
       world.act(id, () => world.node(id).member?.change([request], onOutcome))
 
-    // Usually the consent is written directly to the member's metadata, without any check.
+    // A member publishes its consent in its metadata (`contact`). Usually that is written directly, without any check.
     const membersShareHealth = this.quorumCheck !== undefined
     const checksHealth = change.type === 'remove' && membersShareHealth && !this.faulty.includes(id)
     if (!checksHealth) {
@@ -140,6 +145,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     // There are no voters until the initial members have connected.
     if (newest.replicas.length === 0) return undefined
 
+    // The current voters, and the sets that can replace them without any further consent. Each must keep a quorum.
     const voterSets = possibleVoterSets(newest)
     const members = membersOf(newest.membership)
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))

@@ -6,6 +6,9 @@ import { StakeWorld } from './stake-world.ts'
 
 // Goal: ten times as many blocks cost at most twelve times as much, with and without finality. Method: count how often
 // the nodes read an entry of the block tree or a field of a vote, which every search through either must do.
+//
+// Time is divided into slots, each for one block, and `world.pass(n)` lets n of them go by. In a node's state,
+// `applied` lists the blocks of its current chain. `take(block)` gives a node a block as if a peer had sent it.
 
 const shortRunSlots = 120
 const growthMax = 12
@@ -44,6 +47,8 @@ class Meter {
 function worldOf(validators: readonly NodeId[]): StakeWorld {
   return new StakeWorld(validators, {
     nodes: ['a', 'b'],
+    // Validators vote once per epoch, so short epochs give many votes. A node keeps votes for `evidenceAge` epochs, and
+    // may catch up however long it was absent.
     rules: { slotsPerEpoch: 2, evidenceAge: 4, absenceMax: Infinity },
   })
 }

@@ -29,6 +29,9 @@ const figure8Terms = 4
 /**
  * Describes Raft to the model checker, which explores every order of its events within the bounds. The servers run the
  * production class as a real server does, except for the forwarding of commands.
+ *
+ * Most bounds are upper limits: on the term, on a leader's `rounds` of messages, and on the total numbers of election
+ * timeouts (`elections`), crashes and duplicated messages.
  */
 export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & AsksReads, EnginePast> {
   const nodes = nodeNames(bounds.servers)
@@ -44,6 +47,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
+  // `RaftWithOldRejections` rejects stale requests as earlier releases did. `withLinks` makes the environment report
+  // slow links, if the bounds ask for that.
   const Engine = bounds.oldRejections === true ? RaftWithOldRejections : Raft
   const make = (env: RaftEnvironment): Raft => new Engine(withLinks(env, bounds), options)
 
@@ -59,9 +64,11 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
     bootstrap: (raft) => bootstrap(raft, nodes, bounds.behind),
     // The messages in flight have no order.
     network: 'set',
+    // With symmetry, states that differ only in the servers' names count as one.
     symmetric,
     // These fields hold sorted lists of servers, which are sorted again when symmetry renames the servers.
     sets: ['voters', 'outgoing', 'learners', 'learnersNext'],
+    // With a late disk, each sync is an event of its own, so a crash can come before it.
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
     properties,
@@ -78,8 +85,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       // The search stops at a server that is beyond the bounds.
       within: ({ currentTerm, round, compacted, log }) =>
         currentTerm <= terms && round <= rounds && isWithinEntries(compacted.index + log.length, bounds),
-      // Without `checkQuorum`, a leader's election timer has no effect, so the search does not let it fire. The two
-      // texts below tell the user what the search has left out.
+      // Without `checkQuorum`, a leader's election timer has no effect, so the search does not let it fire.
+      // `firesText` and `withinText` tell the user what `fires` and `within` have left out.
       ...(!checkQuorum && {
         fires: (timer: string, { role }: RaftState) => timer !== 'election' || role !== 'leader',
         firesText: 'a leader that looks whether it still has a quorum: nothing comes of it',
@@ -87,7 +94,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       withinText: `term ${terms} or ${rounds} rounds${entriesText(bounds)}`,
     },
     before,
-    // Dead messages can no longer have an effect, so dropping them saves states.
+    // A message is dead if it can no longer have an effect. Dropping those saves states, unless `bounds.dead` asks to
+    // deliver them too.
     ...(!bounds.dead && { dead: (message, from, state) => isIrrelevant(message, from, state) }),
   }
 }

@@ -32,7 +32,7 @@ export const raftSteps: readonly StepProperty<RaftState>[] = [
 function lostVote(before: SituationNode<RaftState>, after: SituationNode<RaftState>): string | undefined {
   const { currentTerm, votedFor } = before.state
   const now = after.state
-  // A server that restarts may lose a vote that was not durable yet.
+  // If the server was down, this step is its restart, which may lose a vote that was not durable yet.
   if (!before.up) return undefined
   if (votedFor === undefined) return undefined
   if (now.currentTerm !== currentTerm || now.votedFor === votedFor) return undefined
@@ -47,7 +47,7 @@ function wrongSnapshotMembership(
 ): string | undefined {
   const { snapshot } = state
   if (snapshot === undefined || snapshot.index === before.snapshot?.index) return undefined
-  // A snapshot from the leader covers entries that this server's log cannot confirm.
+  // A snapshot beyond the server's commit index has come from the leader, so this server's log cannot confirm it.
   if (snapshot.index > before.commitIndex) return undefined
 
   const expected = membershipAt(before, snapshot.index)

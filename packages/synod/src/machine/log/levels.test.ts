@@ -7,12 +7,15 @@ import { newestLevel } from './levels.ts'
 
 // The cluster _level_ selects the formats of the log and of snapshots, and a `raise` operation increases it.
 //
-// Goal: a level reaches snapshots, and a release that lacks it stops with its files intact. Method: a machine without a
-// member. `apply` takes a log index, an entry, and its callers, of which there are none. `entryAt(level, operation)`
-// encodes an entry as that level does. `npm run upgrade` shows the same data to the earlier releases themselves.
+// Goal: a snapshot keeps its level, and a release that does not know a level halts, instead of taking its data for
+// damaged. Method: drive a state machine directly, without a member. `npm run upgrade` tests the real earlier releases.
+//
+// `apply` takes a log index, an entry, and the callers that wait for it, of which there are none here. `entryOf`
+// encodes an operation as a log entry, and `entryAt(level, operation)` does so in the format of that level.
 
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
+/** A machine that has been raised to this level. If it halts, it adds the reason to `halts`. */
 function machineAt(level: number, halts: Halt[] = []): ReplicatedMachine {
   const machine = standaloneMachine(adder, { halt: (reason) => void halts.push(reason) })
   machine.apply(1, entryOf({ type: 'raise', level }), undefined)

@@ -13,7 +13,10 @@ import { OralMessages } from './oral-messages.ts'
 
 const generals = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
-/** Runs OM(2), in which the commander a orders an attack. Returns the different decisions of the loyal generals. */
+/**
+ * Runs OM(2), in which the commander a orders an attack. `falseOrder` chooses the order that a traitor puts into each
+ * of its messages. Returns the different decisions of the loyal generals.
+ */
 function decisions(
   traitors: readonly string[],
   falseOrder: (envelope: Envelope<OralMessage>) => string,
@@ -30,6 +33,7 @@ function decisions(
       .filter(({ from }) => traitors.includes(from))
       .map((envelope): Envelope<OralMessage> => {
         const { from, to, message } = envelope
+        // `path` lists the generals through which the order has passed. It stays correct, so the message is accepted.
         return { from, to, message: { path: message.path, order: falseOrder(envelope) } }
       })
 
@@ -47,6 +51,7 @@ test('two traitors of seven do not outvote a loyal commander', () => {
 test('two traitors that send random orders cannot make loyal generals disagree', () => {
   const stream = seeded(1)
   for (let run = 0; run < 100; run++) {
+    // In every second run, the commander is one of the traitors.
     const traitors = run % 2 === 0 ? ['a', 'g'] : ['f', 'g']
     const randomOrder = (): string => present(['retreat', 'attack', 'no order'][choose(stream, 3)], 'there are three')
 

@@ -18,8 +18,11 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 // Three fields say how far the log is decided:
 //
 // - `state.decided`: on this member, in memory.
-// - `state.claimed`: on this member, according to its journal. Writing a `hard` record brings it up to `decided`.
+// - `state.claimed`: on this member, according to its journal.
 // - `state.stable`: on a quorum of the newest voters.
+//
+// `record` writes a record to the journal, and applies it to the state. Every record repeats the `hardState`, which is
+// the promise and the decided slot, and so brings `claimed` up to `decided`. A `hard` record does only that.
 //
 // `state.repair` is set while this member has lost journal records, and has not yet recovered them from its peers.
 
@@ -71,11 +74,12 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
 
 /**
  * Updates `state.activeMembership`, the membership that this member shows to its host. Called after any event that may
- * have changed it. A change of voters in slot 10 goes through these steps, if `alpha` is 4:
+ * have changed it. If `alpha` is 4, a change of voters in slot 10 takes effect in slot 14. It has these steps:
  *
  * - Slot 10 is decided. The active membership gets the `index` 10, and has both the old and the new voters.
  * - `stable` reaches 13, the last slot of the old voters. The active membership drops them, and is `settled`.
- * - `stable` reaches 18, the last no-op that follows the change. `isChanging` becomes false.
+ * - `stable` reaches 18. The leader fills the 2 × `alpha` slots after a change with no-ops, and this is the last of
+ *   them. `isChanging` becomes false.
  */
 export function refreshMembership(paxos: MultiPaxosContext): void {
   const { state, options } = paxos
@@ -109,6 +113,7 @@ export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.claimed < state.decided) record(paxos, { type: 'hard', ...hardState(state) })
 
+  // The response acknowledges no new slots, and only carries `decided`.
   const { role, promised: ballot, decided, round } = state
   if (role === 'leader') env.send(env.self, { type: 'accepted', ballot, slots: [], decided, round })
 }
@@ -151,7 +156,8 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, asker:
   // If the values are probably still on their way to the asker, more copies would only queue up behind them.
   if (areProposalsInTransit(paxos, asker, first) || isEarlierResponseQueued(paxos, asker)) return
 
-  // Unlike `send`, `sendAhead` does not wait for this member's disk.
+  // The slots up to `compacted` are no longer in the log, so only the snapshot can supply them. Both responses use
+  // `sendAhead`, which does not wait for this member's disk: a chosen value is already durable on a quorum.
   if (first <= state.compacted) {
     const { snapshot } = state
     if (snapshot !== undefined) env.sendAhead(asker, { type: 'installSnapshot', snapshot })
@@ -175,7 +181,7 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, asker:
  * in fact lost, the follower will accept a later one and ask again, and that request is answered.
  */
 function areProposalsInTransit({ state, env }: MultiPaxosContext, to: NodeId, first: Index): boolean {
-  // `progress` is the leader's view of a follower. Other members have none.
+  // `progress` is the leader's view of a follower, including how far that has `accepted`. Other members have none.
   const progress = state.progress[to]
   // A member under repair ignores proposals, so it must always get the values. It is recognized by its silence: it has
   // not responded to an `accept` in this election timeout (`recentActive`) or in the previous one (`wasActive`).
@@ -188,7 +194,8 @@ function areProposalsInTransit({ state, env }: MultiPaxosContext, to: NodeId, fi
  * member is asked by candidates, which repeat their requests without backing off.
  */
 function isEarlierResponseQueued({ state, env, options }: MultiPaxosContext, to: NodeId): boolean {
-  // The backlog is how long the oldest large message has been in transit. The distance explains one round trip of it.
+  // `backlog` is how long the oldest large message has been in transit. Even an idle link needs one round trip for it,
+  // so only the rest of that time was spent in a queue.
   const queuedFor = (env.backlog?.(to) ?? 0) - (env.roundTrip?.(to) ?? 0)
   return state.role !== 'leader' && queuedFor > options.heartbeatInterval
 }
@@ -211,7 +218,8 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   if (isDeposed || isHigher) becomeFollower(paxos, undefined)
   if (isHigher) promise(paxos, highestBallot)
 
-  // Store each value, unless the slot already has it from the same ballot or a higher one.
+  // Store each value, unless the slot already has one from the same ballot or a higher one. That must then be the same
+  // value, because once a value is chosen, no higher ballot proposes another.
   const accepted: Placed[] = []
   for (const [i, { ballot, value }] of values.entries()) {
     const slot = first + i

@@ -22,6 +22,9 @@ import type { MultiPaxosState } from './state.ts'
 //
 // If most members are under repair, neither way works. The operator may then allow a _recovery election_, in which
 // those members take part, and which needs the promise of every voter.
+//
+// `record` writes a record to the journal and applies it to the state, which is how `state.repair` changes. Every
+// record includes the `hardState`: the promise and the decided slot.
 
 /** How often a silent peer is asked again once a quorum has reported. Giving up on it costs an election. */
 const silentTimeoutsMax = 2
@@ -40,6 +43,7 @@ export function isRepairing({ state }: MultiPaxosContext): boolean {
  * beyond every forgotten one.
  */
 export function mayAccept({ state }: MultiPaxosContext): boolean {
+  // Without a repair, `repair?.known` is undefined. So the first comparison covers the first two cases.
   return state.repair?.known !== false || promisedRecoveryRound(state) !== undefined
 }
 
@@ -79,16 +83,17 @@ export function beginRepair(paxos: MultiPaxosContext): void {
 
 /**
  * Returns the members that the readable records name, from which `awaitedPeers` chooses whom to wait for. There are up
- * to two lists, each with the slot (`index`) of its membership:
+ * to two lists, each labeled with a slot (`index`):
  *
- * - Every member that was ever mentioned, at slot 0.
- * - The members of the latest membership, at its own slot.
+ * - Every member that was ever mentioned. This list gets slot 0, so that any newer membership supersedes it.
+ * - The members of the latest membership, with the slot in which that was chosen.
  *
- * For example, d was removed from a, b, c and d in slot 20. The lists are then "a b c d" at slot 0, and "a b c" at slot
- * 20, so d is asked too. Once a peer's report begins with the membership of slot 20, `awaitedPeers` disregards the
- * older list. The repair then stops waiting for d, unless another member's report still names it.
+ * For example, slot 20 has removed d from a, b, c and d. The lists are "a b c d" at slot 0 and "a b c" at slot 20, so
+ * at first d is asked too. Once a peer confirms the membership of slot 20, `awaitedPeers` disregards the older list.
+ * The repair then stops waiting for d, unless another member's report still names it.
  */
 function membersInRecords({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
+  // Members are named in two places: in the repair's own list, and in the memberships that the log has chosen.
   const recorded = repair.members.flatMap(({ members }) => members)
   const logged = memberships.flatMap(({ membership }) => membersOf(membership))
   const all = { index: 0, members: [...new Set([...recorded, ...logged])] }
@@ -157,6 +162,7 @@ function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMember
   const electors = electorsOf(openElectorates(state, options.alpha))
   if (electors.every((id) => current.members.includes(id))) return [current]
 
+  // The former voters are labeled with the slot of the previous membership.
   return [{ index: state.memberships.at(-2)?.index ?? 0, members: electors }, current]
 }
 
@@ -178,6 +184,7 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
   const told = Object.keys(reports).toSorted()
   const awaiting = awaitedPeers(env.self, repair.members, reports)
 
+  // Each report may raise both bounds. After the last one they are final, and no forgotten promise is above `round`.
   const known = awaiting.length === 0
   const promised = highest(state.promised, message.promised)
   const through = Math.max(repair.through, message.lastIndex)
@@ -194,12 +201,12 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 /**
  * Sets `repair.round` if a quorum has reported and the other peers have stayed silent for several timeouts.
  *
- * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be only a limited
- * number of rounds ahead of what a quorum knows, and `skippedRounds` is well above that limit. This member has already
- * adopted the quorum's highest promise, so adding `skippedRounds` gives a round beyond every forgotten promise.
+ * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be at most 100
+ * rounds ahead of what a quorum knows, and this member has already adopted the quorum's highest promise. Adding
+ * `skippedRounds`, which is 1,000, therefore gives a round beyond every forgotten promise.
  *
- * For example, the quorum's highest promise is in round 7. With a limit of 100, no candidate was beyond round 107, and
- * `repair.round` becomes 1,007.
+ * For example, the quorum's highest promise is in round 7. No candidate was then beyond round 107, and `repair.round`
+ * becomes 1,007.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   const { state } = paxos
@@ -221,6 +228,8 @@ function hasQuorumReported({ state, options }: MultiPaxosContext): boolean {
   const named = reports.flatMap(([, { memberships }]) => memberships)
   if (named.some(({ index }) => index > state.decided)) return false
 
+  // Count the reports like the votes of an election. That needs a majority of each set of voters that is responsible
+  // for one of the next `alpha` slots (`openElectorates`).
   const reporters = Object.fromEntries(reports.map(([id]) => [id, true]))
   return voteResultOfAll(openElectorates(state, options.alpha), reporters) === 'won'
 }

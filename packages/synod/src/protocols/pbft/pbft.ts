@@ -87,8 +87,8 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   /**
-   * Returns the first journal record for a new replica. Pass an empty membership, and set `options.introduced`, to join
-   * a running cluster. Throws a `RangeError` if the number of replicas is not supported.
+   * Returns the first journal record for a new replica. To join a running cluster, pass an empty membership, and list
+   * its voters in `options.introduced`. Throws a `RangeError` if the number of replicas is not supported.
    */
   bootstrap(membership: Membership): Durable {
     const isJoiningCluster = membership.voters.length === 0
@@ -132,6 +132,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   /** Starts the replica: reports all decisions after the snapshot again, and resumes any view change in progress. */
   start(): void {
     const { state, env, options } = this
+    // This does something only if the journal had a gap.
     beginRepair(this)
     env.reconfigured(state.membership, 0)
 
@@ -145,6 +146,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
 
     this.resumeOrdering()
     env.setTimer('status', options.statusInterval, options.statusInterval)
+    // `led` tells the host who the primary is, and in which view.
     env.led(this.status.leader, state.view)
   }
 
@@ -157,8 +159,9 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     // a new pre-prepare there, which could contradict a prepare that it has sent.
     state.forgotten = state.voting
 
-    // `lastOrdered` is the highest sequence number that has a pre-prepare in this view. Start at the stable checkpoint.
-    // `proposeInherited` raises it for the pre-prepares of the new-view message, and the loop for those accepted since.
+    // Recompute `lastOrdered`, the highest sequence number that has a pre-prepare in this view. It is at least that of
+    // the stable checkpoint. `proposeInherited` raises it for the pre-prepares in the view's new-view message. The loop
+    // raises it for those that the replica has `accepted` since, which `slots` lists by sequence number.
     state.lastOrdered = state.stable.sequence
     proposeInherited(this)
     for (const [sequence, { accepted }] of Object.entries(state.slots))
@@ -277,6 +280,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   receive(message: Message, from: NodeId): void {
+    // Any message from the primary shows that it is alive, even one that is then ignored.
     noteMessageFrom(this, from)
 
     if (message.type === 'bundle') {
@@ -351,7 +355,14 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
 
   /**
    * Runs an event's handler, and then tries every step that the event may have made possible. Each step checks its own
-   * conditions, and does nothing if they are not met.
+   * conditions, and does nothing if they are not met. The steps are:
+   *
+   * 1. On the next primary, begin the view that a quorum has asked for.
+   * 2. Execute the committed requests.
+   * 3. Rely on a written snapshot that enough peers have confirmed, and discard the requests that it covers.
+   * 4. End a repair, once no view change can need the lost votes.
+   * 5. On the primary, assign sequence numbers to the waiting requests.
+   * 6. Complete the reads for which the replica has executed far enough.
    */
   private runHandler(handle: () => void): void {
     const { view } = this.state

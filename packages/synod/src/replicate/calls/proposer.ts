@@ -25,21 +25,28 @@ interface ProposerParts {
   >
   readonly machine: Pick<MachineState, 'rules' | 'version' | 'isSupported'>
   readonly execution: Pick<ExecutionChoice, 'current'>
+  /** Says whether the replica serves calls at the moment. */
   readonly state: ReplicaState
   readonly signals: Signals
+  /** `obstacle` says why calls must wait, if they must. */
   readonly transitions: Pick<Transitions, 'obstacle'>
+  /** Finds out whether a majority of the members has rejected a command too. */
   readonly rejections: Pick<Rejections, 'isFinal'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly isByzantine: boolean
+  /** How long a call may take, in milliseconds. */
   readonly timeout: number
+  /** How long the members remember an idempotency key. */
   readonly keyRetention: number
 }
 
 export interface ProposalOptions {
   readonly signal?: AbortSignal | undefined
+  /** An idempotency key. A command whose key was used before is not applied again. */
   readonly key?: string | undefined
   /** The encoded command before validation. If it is given, a repeated `key` must match it instead of the command. */
   readonly unvalidated?: string
+  /** The ID of the client that has sent the command, and the client's own sequence number for it. */
   readonly client?: ClientCall | undefined
   /** The client in another process that waits for the result. */
   readonly remote?: Caller | undefined
@@ -61,7 +68,8 @@ const unversioned = 0
  * 4. After a failure, `retryFailures` sends the command again with the same number, or gives it up.
  *
  * `applied` and `failed` run _inside_ the member: the member calls them in the middle of its own work, so they must not
- * call the member to send anything. They set an alarm instead, which calls `advance` once that work is over.
+ * call the member to send anything. They call `alarm.soon` instead, which runs `advance` once that work is over.
+ * `advance` wraps its calls into the member in `member.enter`, which halts the member if such a call throws.
  *
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
@@ -92,10 +100,13 @@ export class Proposer {
     this.alarm = parts.member.alarm(() => this.advance())
 
     const { state, signals } = parts
-    // This signal ends a batch.
+    // The machine has finished a batch of commands, so the next batch needs a new reading of the clock.
     signals.applied.on(() => {
       this.appliedAt = undefined
     })
+
+    // Waiting commands may be able to go on when the member has read its directory, when the clocks have been checked,
+    // and when the replica's state changes.
     signals.opened.on(this.alarm.soon)
     signals.clockChecked.on(this.alarm.soon)
     state.changed.on(() => {
@@ -121,6 +132,7 @@ export class Proposer {
         throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
       if (client !== undefined && !isClientCall(client))
         throw new Rejected('the client has sent an invalid ID or sequence number', { code: 'malformed' })
+      // `refusal` is the error for all calls once the member has stopped.
       const { refusal } = this.member
       if (refusal !== undefined) throw refusal
 
@@ -191,9 +203,9 @@ export class Proposer {
     // then would look like one of an earlier start, and expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
 
-    // `isSupported` is false while the state has an older version than this code runs, and must first be migrated. No
-    // session is opened until then, because the absence of sessions is how the cluster recognizes a restored backup.
-    // A restored backup is migrated at once, whereas other migrations may have to wait for an upgrade of Synod itself.
+    // `isSupported` is false while the state must first be migrated to a version that this code can run. A restored
+    // backup is migrated at once, whereas other states may have to wait for an upgrade of Synod itself. The cluster
+    // recognizes a restored backup by its lack of sessions, so no session may be opened before the migration.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -227,15 +239,17 @@ export class Proposer {
 
       const numbered = new NumberedCommand(this, proposal, session, rules)
       proposal.sentAs = numbered
-      // `send` looks at the commands in flight, so this one must be among them first.
+      // `send` looks for the lowest sequence number in flight, so this command must be among them first.
       this.inFlight.add(numbered)
-      this.inFlight.countBytes(numbered, this.send(numbered))
+      const sentBytes = this.send(numbered)
+      this.inFlight.countBytes(numbered, sentBytes)
     }
   }
 
   /**
-   * Checks that the cluster can take the command, and returns the rules by which it is applied. If it cannot, rejects
-   * the proposal and returns undefined. The checks need the membership, which is known by the time a session is open.
+   * Returns the command's rules: flags that the log records with it, so that members of different releases apply it
+   * alike. If the cluster cannot take the command, rejects the proposal and returns undefined. The checks need the
+   * membership, which is known by the time a session is open.
    */
   private rulesFor(proposal: Proposal): CommandRules | undefined {
     const { machine, isByzantine } = this.parts
@@ -294,6 +308,7 @@ export class Proposer {
   /** This attempt was not applied. Unless an earlier one may have been, the command is queued for a new session. */
   private onSessionExpired(numbered: NumberedCommand): void {
     const { proposal } = numbered
+    // `unknown` is set if an earlier attempt has ended without a known outcome.
     if (numbered.unknown !== undefined) return proposal.reject(forgotten(undefined))
 
     if (this.session?.number === numbered.session) this.session = undefined
@@ -319,6 +334,7 @@ export class Proposer {
     const now = this.member.now()
     for (const [numbered, reported] of this.failures.splice(0)) {
       const { proposal } = numbered
+      // If the member has halted, `explained` adds the reason to the failure.
       const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
 
@@ -333,6 +349,7 @@ export class Proposer {
     }
   }
 
+  /** Takes a command out of those in flight, which makes room for an unsent one. */
   private retire(numbered: NumberedCommand): void {
     this.inFlight.retire(numbered)
     if (this.unsent.length > 0) this.alarm.soon()

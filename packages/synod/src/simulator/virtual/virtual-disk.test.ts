@@ -50,13 +50,16 @@ test('a failed sync marks its pages clean, so no later sync writes them, as on L
 
 describe('a power failure', () => {
   test('counts lost and torn writes only for sectors that were written', () => {
+    // `fired` lists the faults that have taken effect, with one entry for each lost or torn sector.
     const { disk, pending, fired } = createDisk()
     disk.sync('file', () => undefined)
     completeOldest(pending)
 
+    // Everything is synced, so there is nothing to lose.
     disk.loseData()
     expect(fired).toEqual([])
 
+    // Each of 20 unsynced sectors may survive, or count as one fault.
     for (let i = 0; i < 20; i++) disk.write('file', sectorBytes * i, new Uint8Array(sectorBytes).fill(i))
     disk.loseData()
     expect(fired.length).toBeGreaterThan(0)

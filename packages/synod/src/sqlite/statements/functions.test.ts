@@ -3,12 +3,15 @@ import { context, first, open, rulesOf, run, tentatively } from '../../../test/f
 import { Connection } from '../connection.ts'
 import { openDatabase } from '../node-sqlite.ts'
 
-// Goal: the replaced date functions use the time of the command, and are evaluated as often as the cluster level says.
-// From level 1 on, a call with constant arguments is evaluated once for a statement, and at level 0 for each row.
-// The level is a number that says which release's rules are in force. It rises when an upgrade is finalized.
+// Synod replaces SQLite's date functions, so that all members use the command's time instead of their own clocks.
 //
-// `open(directory?, machine?, options?)` starts a storage, by default in memory, with the machine `first`, and at the
-// newest level. `run` applies SQL to it as a command. `tentatively` commits what its callback has applied.
+// How often a call is evaluated depends on the cluster _level_, a number that rises when an upgrade is finalized. At
+// level 0, a call is evaluated for each row. From level 1 on, a call with constant arguments is evaluated once for the
+// statement. `rulesOf(level)` returns the rules of a level.
+//
+// `open(directory?, machine?, options?)` starts a storage, by default in memory and at the newest level. `first` is its
+// default machine, whose table `t` is empty. `run` applies SQL as a command, and `tentatively` commits what its
+// callback has applied. A command's `context` supplies its time (`now`, in milliseconds) and its random numbers.
 
 test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
   'a scan evaluates %s once, also after a migration',

@@ -18,6 +18,9 @@ import {
 // A user needs permission on every key of a lease to use it. These tests check that rule, and that it is enforced
 // without reading all the keys each time. In `storeWithUsers`, alice may write the keys that start with b or w.
 // `applyAs` applies an operation on behalf of a user, and returns 'ok' or the error message.
+//
+// `refuseLeaseKeys` returns an error if a user may not list a lease's keys. The store reads a key with `table.text`, so
+// a spy on that method counts how many keys a check has looked at.
 
 const leaseId = 1n
 const grantLease: Operation = { type: 'leaseGrant', id: leaseId, ttlSeconds: 9 }
@@ -50,6 +53,7 @@ test('attaching keys does not rescan the lease, and one forbidden key locks the 
     const prefix = i % 2 === 0 ? 'b' : 'w'
     expect(applyAs(store, 'alice', put(`${prefix}${i}`, leaseId))).toBe('ok')
   }
+  // Rescanning the lease for each put would take about 500 × 500 / 2 reads.
   expect(keyReads.mock.calls.length).toBeLessThan(2 * keyCount)
 
   // Alice may write all these keys, but may not list them, because she may not read those that start with w.
@@ -70,9 +74,10 @@ test('attaching keys does not rescan the lease, and one forbidden key locks the 
 test('the first check of a large lease does not scan keys that lie in one permitted range', () => {
   const original = storeWithUsers()
   applyAs(original, 'root', grantLease)
-  // Attach the keys b0 to b499 in a shuffled order.
+  // Attach the keys b0 to b499, all of which alice may read. Steps of 7 visit each number once, in a shuffled order.
   for (let i = 0; i < 500; i++) applyAs(original, 'root', put(`b${(i * 7) % 500}`, leaseId))
 
+  // The same must hold for a store that was restored from a snapshot.
   for (const store of [original, restored(snapshotOf(original))]) {
     const keyReads = vi.spyOn(store.table, 'text')
     expect(refuseLeaseKeys(store, callerOf(store, 'alice'), leaseId)).toBeUndefined()

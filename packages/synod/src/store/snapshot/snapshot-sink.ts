@@ -19,6 +19,9 @@ import { readUsers } from '../auth/users-snapshot.ts'
  * one _change_, which is a put or deletion of one key. An _increment_ (incremental snapshot) has the same layout, but
  * only the changes since the previous snapshot.
  *
+ * A change is identified by its revision and its `position` within that revision, which messages write as "7.2".
+ * `store.compacted` is the revision of the last compaction, before which the history is incomplete.
+ *
  * `refuse` throws the error for an invalid snapshot.
  */
 export class StoreSink implements SnapshotSink {
@@ -118,6 +121,7 @@ export class StoreSink implements SnapshotSink {
         // The checksum covers all earlier bytes and this part, except for its own four bytes.
         const sum = this.checksum(this.pending.subarray(summedTo, input.end - 4), this.sum)
         if (input.u32() !== sum) refuse('checksum mismatch')
+        // The next increment has a checksum of its own.
         summedTo = input.at
         this.sum = 0
       }
@@ -226,8 +230,10 @@ export class StoreSink implements SnapshotSink {
     store.leases.clock = input.u53()
     store.leases.term = input.u53()
 
-    // Later formats have three more fields: whether the snapshot has all changes of the compacted revision, the time by
-    // which leases expire, and the term in which a leader last recorded that time in a _checkpoint_.
+    // Later formats have three more fields:
+    // - Whether the snapshot has all changes of the compacted revision, even its deletions.
+    // - The time on the clock by which leases expire. A leader advances that clock with log entries called checkpoints.
+    // - The term of the last checkpoint.
     const hasCheckpoints = format >= formatWithCheckpoints
     store.sharesCompactedRevision = hasCheckpoints && input.flag()
     store.leases.time = hasCheckpoints ? input.u53() : 0
@@ -289,6 +295,7 @@ export class StoreSink implements SnapshotSink {
     // A lease that the previous snapshot had keeps its keys.
     const former = this.leasesBefore?.get(id)
     const lease = leases.restore(id, ttlSeconds, grantedAt, former)
+    // At levels that have lease checkpoints, the part also says until when the lease may have been renewed.
     if (this.store.hasRule('lease-checkpoints')) lease.renewedBy = readMaybe(input)
     this.keysWithoutLease -= former?.attached.size ?? 0
     this.counts.leases++
@@ -329,6 +336,7 @@ export class StoreSink implements SnapshotSink {
       refuse(`revision ${modRevision}.${position} does not follow from its key's previous revision`)
 
     // The change replaces the key's lease, which may alter the count of keys whose lease does not exist.
+    // The revision log is stored in pages, and a change's fields are read through its page.
     const leaseBefore = before === 0 ? 0n : store.log.pageOf(before).lease(before)
     if (this.isMissingLease(leaseBefore)) this.keysWithoutLease--
     if (this.isMissingLease(lease)) this.keysWithoutLease++
@@ -345,9 +353,10 @@ export class StoreSink implements SnapshotSink {
       return (before !== 0 || isInCompactedRevision) && lease === 0n && createRevision === 0
     }
 
-    // A compaction keeps only a key's latest put, so a put up to the compacted revision may have any version. In a full
-    // snapshot, that applies only to a key's first change. In an increment it applies to known keys too, because a
-    // compaction may have removed the puts between the two snapshots.
+    // A compaction keeps only a key's latest put. If a key was put three times and then compacted, the snapshot has
+    // version 3, but not versions 1 and 2. So a put up to the compacted revision may have any version. In a full
+    // snapshot, that can only be the key's first change. In an increment it can be a known key's too: the earlier
+    // snapshot may have had version 1, and version 2 was compacted since.
     const isUnknownKey = key === 0
     const mayLackPredecessor = modRevision <= this.store.compacted && (isUnknownKey || this.isIncrement)
     if (mayLackPredecessor) return createRevision <= modRevision

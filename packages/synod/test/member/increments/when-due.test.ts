@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { isSnapshotDue, snapshotAt, StoreWithSnapshots } from '../../fixtures/member/store-with-snapshots.ts'
 
 // The journal must grow by a certain amount before the next snapshot is due. An incremental snapshot is cheap,
-// so it is due much sooner than a full one.
+// so it is due much sooner than a full one. `isSnapshotDue` takes the growth of the log since the last snapshot.
 
 // A snapshot is due when the journal has grown by 1/32 of the state's size. That amount is at most the limit `bytes`,
 // here 4,000, and at least 1/16 of the limit. The rows show the minimum, 64,000 / 32, and the maximum.
@@ -25,6 +25,7 @@ test('while a peer may need full snapshots, the next is due when the journal gro
   // With a limit of two entries, a single entry makes a snapshot due only by its size.
   member.snapshots = member.snapshotsWithLimits({ entries: 2, bytes: 4000 })
   const { snapshots } = member
+  // Takes the snapshot at this log index, and waits until it is written.
   const take = (index: number): void => {
     snapshots.taker.take(snapshotAt(index))
     member.run()
@@ -35,7 +36,8 @@ test('while a peer may need full snapshots, the next is due when the journal gro
   take(1)
   take(2)
 
-  // A peer asks for the increment, so the member writes it again as a full snapshot.
+  // Peer b asks for the snapshot at index 2. Peers can fetch only full snapshots, so the member takes that one again
+  // in full. For the next 30 seconds, all its snapshots are full ones, in case the peer asks again.
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   take(2)
 

@@ -46,6 +46,7 @@ export class CoreSelection<Message, Durable> {
 
     const { plan, decidedMembership } = this.parts
     const hasAdminOperations = plan.errands.length > 0
+    // Only an admin operation can change the membership, so without any, the initial members remain the voters.
     const voterSets = hasAdminOperations ? decidedMembership.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
 
     // `quorumOfAll` prefers the nodes that come first, so rotate the list to give different seeds different cores.
@@ -67,8 +68,10 @@ export class CoreSelection<Message, Durable> {
   }
 
   /**
-   * Returns the candidates that are under repair. One whose disk has a bad block that it cannot know about
-   * (`hasMissedBlock`) is left out, because it halts when it writes there.
+   * Returns the candidates that are under repair: they have lost records, and are recovering them from their peers.
+   *
+   * A member whose disk `hasMissedBlock` is left out. It has rewritten a bad block, but the disk misdirected the write.
+   * The member cannot know that the block is still bad, and halts when it next writes there.
    */
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((id) => {
@@ -103,7 +106,7 @@ export class CoreSelection<Message, Durable> {
 
   /**
    * Whether a member can count toward a quorum: it is running, is not under repair, and its disk is not an older copy.
-   * A member with a bad block that it cannot know about is also excluded, because it halts when it writes there.
+   * A member with a missed block is excluded too, for the same reason as in `underRepair`.
    */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.world.node(id)

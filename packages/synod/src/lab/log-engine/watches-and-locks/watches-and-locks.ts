@@ -31,6 +31,10 @@ interface OperationOutcome {
  * - `WatchingClients`: watches miss nothing and repeat nothing.
  * - `LeaseHolders` and `AbandonedLeases`: a lease expires neither too early nor too late.
  * - `LockHolders`: only the current holder of a lock can write the key that it protects.
+ *
+ * Each group reports violations to a named check, which `declareCheck` registers with the run. The lease and lock
+ * clients reach the cluster through `members.callAny(request, onResult)`. That runs `request` at a random running
+ * member, and passes its response to `onResult`, or undefined if there is none in time.
  */
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
@@ -42,6 +46,7 @@ export class WatchesAndLocks {
    * ("lease checkpoints"). From this time on, a leader proposes the upgrade that turns the checkpoints on.
    */
   private readonly upgradeAt: Milliseconds
+  /** The simulated world and its clock. */
   private readonly stage: ClientContext
   /** Whether the engine is one that tolerates Byzantine members. */
   private readonly isByzantine: boolean
@@ -61,7 +66,8 @@ export class WatchesAndLocks {
     const members = new ReachableMembers(world, random, liars ?? [])
     this.members = members
 
-    // The changes of each revision. They are filled in below, and the watching clients compare their events with them.
+    // The watching clients compare their events with the true changes of each revision. `clients.onRevision`, at the
+    // end of this constructor, adds each revision as the run produces it.
     const revisions = new Map<number, readonly Change[]>()
     const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
     this.watching = new WatchingClients(watchedKeys, {
@@ -80,6 +86,8 @@ export class WatchesAndLocks {
     // The check of timely expiry does not apply to the Byzantine engine. There each member counts a lease's time by its
     // own clock, so a new leader that was cut off earlier has counted less of that time.
     if (!this.isByzantine) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
+
+    // A member's `leasing` grants and renews leases. It responds with the TTL that the holder may rely on.
     this.leaseHolders = new LeaseHolders(holders, {
       ...common,
       abandoned: (id, seconds) => this.expectExpiry(id, seconds),
@@ -109,6 +117,7 @@ export class WatchesAndLocks {
    */
   private expectExpiry(id: bigint, seconds: number): void {
     const newestTerm = this.members.newestTerm()
+    // A leader waits for a short grace period beyond the TTL before it expires a lease.
     const expiryLimitMs = seconds * 1000 + gracePeriod
     this.abandoned?.add(id, newestTerm, expiryLimitMs)
   }
@@ -127,6 +136,7 @@ export class WatchesAndLocks {
 
     this.members.callAny<OperationOutcome>(request, (result) => {
       if (result === undefined) {
+        // No member was running, or the request has timed out.
         clients.abandoned(client)
         answer('unknown', '')
       } else {

@@ -15,7 +15,10 @@ export interface Attacker {
   later(delay: Milliseconds, to: NodeId, message: Message): void
 }
 
-/** Returns the checkpoint message with the attacker's signature. */
+/**
+ * Returns the checkpoint message with the attacker's signature. A "statement" is the data that a signature covers. It
+ * includes the cluster's name, `options.instance`.
+ */
 export function signedCheckpoint({ env, options }: Attacker, { sequence, digest }: Checkpoint): Checkpoint {
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   return { type: 'checkpoint', sequence, digest, signature }

@@ -24,6 +24,9 @@ const retryMs = 200
  * Asks all members of a PBFT cluster for the outcomes of one batch of calls, and counts their signed answers. Up to f
  * members may be faulty, so an outcome is proven by f + 1 equal answers. The owner of the poll is told of each answer,
  * and then checks each call with `findingOf`.
+ *
+ * A `Link` is the connection to one member. Every member is asked for the outcomes, and some are also asked to propose
+ * the batch, which gets it into the log. Only the answers of the voters count, whose public keys are in `panel.voters`.
  */
 export class Poll {
   readonly question: Question
@@ -101,12 +104,14 @@ export class Poll {
     if (this.answers.size < neededAnswers) return { type: 'open' }
 
     const outcomes = Array.from(this.answers, ([key, fields]) => [key, fields[position]] as const)
+    // For each outcome, the number of voters that have reported it.
     const counts = tally(outcomes, voters)
 
     // A member that does not know the outcome says so with `missingOutcome`. Those answers are counted separately.
     const missingCount = counts.get(missingOutcome) ?? 0
     counts.delete(missingOutcome)
 
+    // The outcome that has f + 1 answers, if there is one.
     const outcome = agreedIn(counts, voters)
     if (outcome !== undefined) return { type: 'agreed', outcome }
     if (!this.hasHeardEnough) return { type: 'open' }

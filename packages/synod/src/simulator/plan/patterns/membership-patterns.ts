@@ -9,9 +9,16 @@ import { faultsAt, type Pattern } from './pattern.ts'
 // role: `actor` is the member at which the awaited event happened, `leaving` is a voter that the change removes,
 // `firstLeader` led when the strike began, and `follower` is one other voter.
 //
-// `partition` cuts the links between a `group` and the other members, or `only` one of them. `truncation` crashes the
-// _frail_ member, whose journal loses its last writes, so that its peers must repair it. `faultsAt` adds one or two
-// random faults, each at one of the given events.
+// The actions:
+//
+// - `partition` cuts the links between a `group` and the other members, or `only` one of them. With `resets`, both
+//   sides notice at once.
+// - `truncation` crashes the _frail_ member, whose journal loses its last writes, so that its peers must repair it.
+// - `requests` sends a burst of client requests to a member.
+// - `faultsAt` adds one or two random faults, each at one of the given events. Listing one twice makes it more likely.
+//
+// Times are random. `instant()` is within a round trip, `long()` suffices for an election, and `time(3, 4)` is between
+// three and four election timeouts.
 
 /** Faults hit while a membership change is logged or committed. */
 export const duringChange: Pattern = (generator) => [
@@ -47,14 +54,20 @@ export const repairAfterMissedChange: Pattern = (generator) => {
   const cut = { type: 'partition', direction: 'both', resets: false, for: generator.time(3, 4) } as const
 
   return [
+    // One follower is cut off from the member that logs the change, and so misses it.
     { on: 'changeLogged', ...cut, group: ['actor'], only: 'follower' },
+    // The removed voter falls silent, and then the frail member loses data.
     { on: 'changeCommitted', ...cut, group: ['leaving'] },
     { after: generator.instant(), ...generator.truncation() },
   ]
 }
 
-/** The voter that a change removes is the candidate whose vote is forgotten. */
+/**
+ * An election begins during a change, and the frail member votes in it and then forgets its vote (`voteLossSteps`).
+ * The aim is that the candidate is the voter that the change removes.
+ */
 export const forgottenVoteDuringChange: Pattern = (generator) => {
+  // To cause the election, either silence the leader that has logged the change, or hand over to the leaving voter.
   const election: Step[] = chance(generator.stream, 0.5)
     ? [
         {
