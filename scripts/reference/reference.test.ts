@@ -9,6 +9,9 @@ import { fromComment, fromHelp } from './markdown.ts'
 import { stalePages, writePages } from './write.ts'
 
 // Tests the generator of the manual's reference pages, which turns doc comments and help texts into Markdown.
+//
+// `apiPages` takes the packages' entry points, each with the names that it `exports`. A name refers to a `Declaration`,
+// which has a class's `source`, its doc `comment`, and the other declarations that it `mentions`.
 
 test('help text gets code spans for flags, and escapes for Markdown', () => {
   expect(fromHelp('Like --data-dir, in <name>/*. See http://a:1.')).toBe(
@@ -33,6 +36,7 @@ test('an API page uses exported names, and omits legacy, internal and private on
     add(): Tally;
 }`
   const declaration: Declaration = { name: 'Tally', source, signature: source, comment: 'Counts.', mentions: new Set() }
+  // The class is exported twice: as `Counter`, and under its deprecated (legacy) name.
   const exports = [
     { name: 'Counter', declaration, deprecated: undefined },
     { name: 'Tally', declaration, deprecated: 'Use `Counter`.' },

@@ -42,7 +42,7 @@ async function allCommands(): Promise<string[]> {
 }
 
 describe('help', () => {
-  test('the first page names every command, examples and exit codes', async () => {
+  test('the first page names the main commands, examples, exit codes and environment variables', async () => {
     const { code, stdout } = await run(['--help'])
 
     expect(code).toBe(0)

@@ -15,6 +15,10 @@ import { messages } from './schema.ts'
 const names = Object.keys(messages) as MessageName[]
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 
+/**
+ * A generator for each scalar type of the schema. The last three are Synod's own names for 64-bit integers: the ID of a
+ * member or cluster, the ID of a lease, and a fraction that is sent in thousandths.
+ */
 const anyScalar = {
   bool: fc.boolean(),
   bytes: fc.uint8Array({ maxLength: 5 }),
@@ -88,9 +92,11 @@ test("Synod's own fields of a status keep their numbers, and etcd's clients skip
   const ownFields = { engine: 'r', phis: [{ id: 1n, phi: 0.005 }], synodVersion: 'v', windowLow: 2, windowHigh: 3 }
   const bytes = encode('StatusResponse', ownFields)
 
-  // Each group is one field: its tag, for the numbers 1000 to 1004, and its value.
+  // Each group is one field: its tag of two bytes, for the numbers 1000 to 1004, and its value.
   expect(bytes).toEqual(hex('c23e0172 ca3e0408011005 d23e0176 d83e02 e03e03'))
   expect(decode('StatusResponse', bytes)).toMatchObject(ownFields)
+
+  // `reference` knows only etcd's fields, so to it the message looks empty.
   expect(reference.decode('StatusResponse', bytes)).toEqual(reference.decode('StatusResponse', hex('')))
 })
 

@@ -43,8 +43,9 @@ const publishedMethods = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
   .flatMap((item) => (item instanceof protobuf.Service ? item.methodsArray : []))
 
 /**
- * Whether a name in our schema can be compared with the published files. Those files lack gRPC's reflection service and
- * the load report. They do have HealthList, but with a map where our schema has a list.
+ * Whether a name in our schema can be compared with the published files. Those files lack gRPC's reflection service,
+ * and Synod's own load report (the names with `Load`, and `StoredPrefix`). They do have HealthList, but with a map
+ * where our schema has a list.
  */
 const isPublished = (name: string): boolean => !/grpc\.reflection\.|HealthList|[./]Load|StoredPrefix/.test(name)
 /** The full name, without the leading dot that protobufjs adds. */

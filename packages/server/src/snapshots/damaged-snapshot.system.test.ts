@@ -66,6 +66,7 @@ describe('a damaged file', () => {
   })
 
   test('is refused if the bumped revision is out of range', async () => {
+    // `bumpRevision` is added to the snapshot's newest revision, so the sum is no longer a safe integer.
     expect(await refusalOf(savedByEtcd, { bumpRevision: Number.MAX_SAFE_INTEGER })).toMatch('a smaller --bump-revision')
   })
 
@@ -76,7 +77,7 @@ describe('a damaged file', () => {
 
     for (let i = 0; i < 300; i++) {
       const damaged = Buffer.from(savedByEtcd)
-      // Damage the first 200 bytes of one of the first 14 pages, because most references are near a page's start.
+      // Change one byte in one of the file's 14 pages. It is among the page's first 200, where most references are.
       const at = draw(14) * pageBytes + draw(200)
       damaged[at] = draw(256)
       const error: unknown = await restoreFrom(damaged, { skipHashCheck: true }).then(

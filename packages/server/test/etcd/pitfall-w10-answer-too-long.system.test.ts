@@ -7,10 +7,10 @@ import type { Json } from '../conformance/transcript.ts'
 // Goal: a request whose response would be too large is refused, and no member crashes. Method: transactions that read
 // the same large values many times.
 
-/** The most bytes that a response may have. */
+/** The most bytes that a response may have: 248 MiB. */
 const responseBytesMax = 260_046_848
 
-/** The range from "a" up to "c". It has two values of 1.4 MB, so 120 reads of it exceed the limit. */
+/** The range from "a" up to "c". It has two values of 1.4 MB, so 120 reads of it return 336 MB. */
 const range = { key: btoa('a'), rangeEnd: btoa('c') }
 const manyRanges = ({ serializable }: { serializable: boolean }): Json[] =>
   Array.from({ length: 120 }, () => ({ requestRange: { ...range, serializable } }))

@@ -66,6 +66,7 @@ function randomStoreResult(operation: StoreOperation, random: RandomState): Stor
   const mayFail = operation.type === 'compact' || operation.type === 'txn'
   if (mayFail && flip(random)) return { type: 'error', error: flip(random) ? 'compacted' : 'future-revision' }
 
+  // Build that past from up to three operations. Given no result, `step` applies an operation without checking one.
   const anyResult = undefined
   let otherState = storeModel.initial
   for (let stepsLeft = choose(random, 4); stepsLeft > 0; stepsLeft--)
@@ -78,6 +79,7 @@ const storeWorkload: Workload<StoreOperation, StoreResult, StoreState> = {
   randomOperation: randomStoreOperation,
   correctResult: correctStoreResult,
   randomResult: randomStoreResult,
+  // What a watch would report after an operation: the new revision and its changes, if there is one.
   observation: (before, { revision, changes }) => (revision === before.revision ? undefined : { revision, changes }),
 }
 

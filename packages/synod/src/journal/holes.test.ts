@@ -10,7 +10,10 @@ import { segmentFileName } from './index.ts'
 // The records are numbers, which `write` appends and syncs on a virtual disk. `bench.scan()` reads the journal's files
 // (its _segments_). `values` lists the numbers found, with 'hole' for each loss.
 
-/** Finds the command that `write` gave to the record with this number, in the first segment's file. */
+/**
+ * `write` gives each record a command of 100 bytes, whose contents depend on the record's number. This searches the
+ * first segment's file for those bytes.
+ */
 function offsetOfCommand(bench: Bench, value: number): number {
   const { bytes } = present(bench.disk.files.get(segmentFileName(1)), 'the first segment has a file')
   const wanted = command(100, value).bytes
@@ -73,7 +76,8 @@ describe('a journal that has lost synced records', () => {
 
     const { items } = bench.scan()
     const hole = items.findIndex((item) => item.type === 'hole')
-    // The head's checkpoint, which holds the hard state, is the record with the number 0.
+    // Each segment begins with a _head_, whose checkpoint repeats the hard state (in Raft, the term and the vote). In
+    // these tests, a checkpoint is a record with the number 0.
     const checkpointsAfterHole = items
       .slice(hole)
       .filter((item) => item.type === 'records' && item.records[0]?.value === 0)

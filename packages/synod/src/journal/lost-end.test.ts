@@ -9,9 +9,10 @@ import { segmentFileName } from './segments.ts'
 //
 // The journal's files (its _segments_) have 16 KiB. Each begins with a _head_ of 4 KiB, and ends with a copy of it.
 //
-// A `Bench` is a virtual disk, whose `truncate` removes the file if the length is undefined. `opened()` is a full
-// startup. `scan()` only reads, and names the short or missing file in `lostEnd`. `values` lists the numbers found,
-// with 'hole' for each loss. `write(bench, journal, first, last, bytes)` appends the records with those numbers.
+// A `Bench` has a virtual disk, whose `truncate` removes the file if the length is undefined. `formatted()` creates an
+// empty journal, and `opened()` is a full startup. `scan()` only reads, and names the short or missing file in
+// `lostEnd`. `values` lists the numbers found, with 'hole' for each loss. `write(bench, journal, first, last, bytes)`
+// appends the records with those numbers.
 
 const count = 20
 /** With this size, the records fill the first segment, and part of the second. */
@@ -30,7 +31,8 @@ test('truncating the newest segment at any length either loses no record or leav
   const { bench, newest } = journalOfTwoSegments()
   const intact = bench.disk.copy()
 
-  // Collect the last item of each scan, for lengths all over the file.
+  // Collect the last item of each scan, for lengths all over the file. It must be a hole or the last record. An earlier
+  // record would mean that the journal has silently become shorter.
   const ends = new Set<unknown>()
   for (let length = 0; length < 16_384; length += 60) {
     bench.disk.revert(intact)
@@ -57,7 +59,8 @@ test.each([
     const interrupted = bench.journal()
     expect(bench.scan(interrupted).lostEnd).toContain(newest)
 
-    // `bench.steps` holds the pending disk operations. Complete only some of them, and cut the power.
+    // `begin` takes the number of this run (its epoch), and queues its disk operations in `bench.steps`. Complete only
+    // the first `steps` of them, and cut the power.
     interrupted.begin(interrupted.epoch)
     for (let step = 0; step < steps; step++) bench.steps.shift()?.()
     bench.powerCut()

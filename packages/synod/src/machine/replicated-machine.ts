@@ -13,8 +13,8 @@
  * Terms:
  * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts. To _save_ is
  *   to write the current state to those files.
- * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects. A storage with
- *   files keeps it for Synod, as texts called _records_.
+ * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects (work outside the
+ *   state that commands have requested). A storage with files keeps it for Synod, as texts called _records_.
  * - The _system state_ holds timers, idempotency keys, events and clients. It is stored in texts called _pages_.
  * - The _guard_ ensures that all members apply and reject the same commands, even after the code has changed. It may
  *   make the machine wait while the members vote on a command, and it may halt the member. It must be told how many
@@ -89,7 +89,10 @@ export interface MachineParts extends StateParts {
 interface InEntry extends Entry {
   readonly type: 'inEntry'
   readonly operations: readonly Operation[]
-  /** The context of each operation, by position, if this member has proposed the entry. */
+  /**
+   * For each operation, by position, the callbacks (its _context_) that tell its caller the outcome. Undefined unless
+   * this member has proposed the entry. The inherited field `done` counts the operations that have been performed.
+   */
   readonly contexts: readonly MachineContext[] | undefined
 }
 
@@ -142,6 +145,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private loadSaved(progress: StorageProgress): void {
     const { state, parts } = this
 
+    // `track` remembers what the files contain, and decodes the head. `checkUsable` throws if the user's code cannot
+    // work with the version of the state that the head names.
     const head = this.saved.track(progress)
     parts.code.checkUsable(head)
     state.replace(head, state.system)
@@ -215,9 +220,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   /**
-   * Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. `control` says
-   * when a step must end. Through `control.block`, the machine can also tell the member not to call `proceed` until the
-   * machine calls the function that `block` has returned.
+   * Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. If the entry is
+   * skipped, `failAll` gives an error to each waiting caller, and returns false.
+   *
+   * `control` says when a step must end. It also lets the machine pause: after `control.block`, the member does not
+   * call `proceed` until the machine has called the function that `block` returned.
    */
   applyInSteps(index: Index, bytes: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
     assert(this.stage.type !== 'inEntry', 'an entry begins only when the previous one is complete')
@@ -315,6 +322,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private performNext(entry: InEntry): void {
     const { state } = this
     const operation = entry.operations[entry.done] as Operation
+    // The operation `performed` reports that a pending effect is done, so the next save must delete its record.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
       this.saved.effectPerformed(operation.effect)
 
@@ -322,8 +330,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
     const context = entry.contexts?.[entry.done]
     // A repeated call gets the outcome that is stored under its client's ID. But a Byzantine member can forge a call
-    // with any client's ID. If the stored outcome may belong to such a call, the caller is told that its own is
-    // unknown.
+    // with any client's ID. If the stored outcome may belong to such a forged call, `mayReport` is false, and the real
+    // caller is told that the outcome of its call is unknown.
     if (state.deduplicator.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
     else context?.failed(unverifiedError())
     entry.done++
@@ -343,6 +351,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const recorder = present(state.recorder, 'the storage can record its writes')
     const thrown = (error: unknown): void => this.parts.observer?.thrown(error)
 
+    // `work` runs its commands through `speculation`. The recorder calls `work`, and undoes the writes afterwards.
     const speculation = new Speculation({ ...parts, state, thrown })
     this.haltOnFailure(() => recorder.speculate(() => work(speculation)))
   }
@@ -424,7 +433,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       system.load(name, text)
       if (this.stored !== undefined) records.set(name, text)
     }
-    // A snapshot has the head and the pages first, and then the storage's part.
+    // A snapshot has the head and the pages first, and then the storage's part. So `onPage` fills `system` and
+    // `records` first, and `sinkFor` is called only when both are complete.
     const sink = new MachineSink((head) => this.sinkFor(head, system, index, records), onPage)
 
     // The member expects errors about a damaged snapshot only from `finish`, so earlier ones are kept until then.

@@ -2,8 +2,9 @@ import { expect, test } from 'vitest'
 import type { Command } from '../core/index.ts'
 import { Admission } from './admission.ts'
 
-// An overloaded leader shares its engine among the members. A member that others have overtaken three times gets the
-// next free capacity, which is called its turn.
+// An overloaded leader's consensus engine refuses commands, and the members try again. A member is _overtaken_ if it is
+// refused again although another member's command got in meanwhile. After three times, `Admission` reserves the next
+// free capacity for that member, which is called its _turn_.
 
 const electionTimeout = 1000
 const roundTrip = 300

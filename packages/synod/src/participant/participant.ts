@@ -21,8 +21,9 @@ import { Timers } from '../member/timers.ts'
 import { readJournal, withOptionalRecords } from './participant-journal.ts'
 import type { ParticipantParts, Responds } from './participant-parts.ts'
 
-// The participant has two timers of its own, `fullDiskTimer` and `earlySendsTimer`. The names of the protocol's timers
-// get a prefix, so that they cannot clash with these.
+// The participant has two timers of its own. `fullDiskTimer` retries a full disk, and `earlySendsTimer` retries the
+// messages that were sent before their link had opened. The names of the protocol's timers get a prefix, so that they
+// cannot clash with these.
 const fullDiskTimer = 'room'
 const protocolTimerPrefix = 'protocol:'
 
@@ -36,6 +37,10 @@ const fullDiskRetryAfter = 1000
  * Events from the clock, the disk and the network (the `ports`) arrive through the methods of `Host`, and become calls
  * into the protocol. The protocol acts through `effects`, which appends its records to the journal, and holds back each
  * message until the records that were persisted before it are durable.
+ *
+ * Among the `parts`, `admission` decides when this participant may start and which peers may connect, and `observer` is
+ * told what happens. Only the simulator sets `alive`, which is false after a power loss, and `goOn`, which throws if a
+ * loop never ends.
  *
  * The journal is a series of files, called segments. It begins each segment, and each run of the process, with a
  * _checkpoint_: a record in which a `Member` sums up its state. A participant has nothing to put there, so its
@@ -82,6 +87,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         checkpoint: () => ({ record: undefined, index: 0 }),
         durable: (count) => this.onSynced(count),
         failed: (error) => this.halt(diskHalt(error)),
+        // Called when the disk runs out of space (`low`), and when it has space again.
         room: (state) => this.diskFullChanged(state === 'low'),
       },
     )

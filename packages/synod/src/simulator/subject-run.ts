@@ -40,6 +40,7 @@ export interface Figure {
 export interface SubjectRun<Simulated extends SimulatedNode, Node> {
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
+  // A _strike_ is a script of faults that waits for events, such as "when a leader is elected, crash the leader".
   /** @internal Tells strikes about the cluster's events and roles. Required if the plan has strikes. */
   readonly strikeTarget?: StrikeTarget | undefined
   /** Creates a node's process, at each start of the node. `ports` are its disk, network and clock. */
@@ -79,7 +80,9 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    */
   faultsOverlapped?(): boolean | undefined
 
-  // The liveness check: after the faults have ended, a quorum of nodes, the core, is healed and must make progress.
+  // The liveness check: after the faults have ended, a quorum of nodes, the _core_, is healed. It must then make
+  // progress within the time that the run's plan allows (`patience`). A _bottleneck_ is not a fault, but a limit on the
+  // speed of a link, a disk or a state machine that lasts for the whole run.
 
   /** Bottlenecks with a longer round trip are sped up to this one before the liveness check. Default: no limit. */
   readonly roundTripMax?: Milliseconds

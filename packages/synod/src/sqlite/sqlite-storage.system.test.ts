@@ -20,7 +20,9 @@ test('the stored row and the checksum, which members of different releases compa
   using db = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
   const row = db.prepare('SELECT format, applied, sum, migrations, key, value FROM synod_state, synod_records').get()
 
-  // `migrations` is the fingerprint of the one migration, and a space that marks the page checksum as valid.
+  // `applied` is the log index, and `sum` is the checksum of the data. `migrations` has a hash of the migration that
+  // created the tables. Its trailing space is deliberate: it says that the file was last written by a release that also
+  // keeps a checksum of the file's pages. `key` and `value` are the record `head`.
   expect({ ...row }).toEqual({
     format: 1,
     applied: 7,

@@ -36,7 +36,8 @@ test('streams beyond the memory for open calls are refused, while unary calls an
   await channel.unary('/t.T/Echo', empty)
   await channelTo(port).unary('/t.T/Echo', empty)
 
-  // Only the refused streams have ended. More than half of the streams fit.
+  // Only the refused streams have ended. One connection may use half of the 200,000 bytes, and a call counts as a
+  // little over 4 KiB, so about 23 of the 30 streams fit.
   expect(new Set(codes)).toEqual(new Set([Code.resourceExhausted]))
   expect(server.counters).toMatchObject({
     streamsOpen: streamCount - codes.length,

@@ -1,6 +1,14 @@
 // Tests of clients that send requests and do not read the responses. `dial` opens a raw socket, and `hello` is an
 // HTTP/2 client's first bytes. The server from `start` has three methods: Echo, Megabyte, which responds with 1 MiB,
 // and Keep, which only adds its call to `calls`, for the test to respond to.
+//
+// `start` takes the server's limits on waiting responses, and `limitHits` counts how often they were reached:
+//
+//     limit                  above it, the server                                     counter
+//     unsentBytesMax         defers a connection's requests (by default at 4 MiB)     unsent_answers
+//     unreadBytesMax         closes the connection                                    unread_answers
+//     unreadBytesInAllMax    closes the connection that has the most unread bytes     unread_answers
+//     backlogBytesMax        writes no more messages until the socket drains
 import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { FrameType, Setting } from '../../src/grpc/http2/frames.ts'

@@ -46,6 +46,7 @@ describe('power cuts', () => {
   }
 
   it('the checks find a violation if journal syncs do nothing', () => {
+    // This matches the journal's segments, such as `journal-0000000001`.
     const disk = { ignoresSync: (name: string) => name.startsWith('journal-0') }
     const losesWrites = (node: string, after: number): boolean => {
       try {

@@ -38,6 +38,12 @@ describe('Raft', () => {
     { voters: 5, ...small },
   ]
 
+  // These are the rules that the mistakes break:
+  //
+  // - The member acknowledges nothing until all peers have reported, or else until the leader has committed an entry
+  //   that is newer than that leader's report.
+  // - The repair ends only when the member has fetched the entries that were reported.
+  // - A removed member need not report, but only if all peers know of its removal. They then refuse to vote for it.
   const mistakes: RaftBounds[] = [
     { voters: 5, ...small, mistake: 'a quorum of reports is enough' },
     { voters: 5, ...small, mistake: 'the committed entry need not be new' },
@@ -68,6 +74,8 @@ describe('Multi-Paxos', () => {
     { voters: 5, ballots: 1 },
   ]
 
+  // The member must wait for the reports of all peers, and adopt the highest promise in them. Raft's shortcut, which is
+  // to see something new committed, is not safe here.
   const mistakes: PaxosBounds[] = [
     { voters: 5, ballots: 1, mistake: 'a quorum of reports is enough' },
     { voters: 5, ballots: 1, mistake: 'a new value in the same round is enough' },
@@ -86,6 +94,7 @@ describe('Multi-Paxos', () => {
     })
   }
 
+  // The member has taken that promise from a report. Before its loss, it may have promised a rival in the same round.
   test('elects two leaders in one round if a member repeats a promise that it has only adopted', () => {
     const model = multiPaxosRepair({ voters: 3, ballots: 2, mistake: 'repeats a promise that it has only adopted' })
 

@@ -22,14 +22,17 @@ export class SentMessages {
     this.isNew = isNew
   }
 
-  /** Records a message. A duplicated frame has several arrival times, of which only the first is drawn. */
+  /**
+   * Records a frame that is sent at the simulated time `now`. A frame that the network drops has no `arrivals`, and a
+   * duplicated one has several, of which only the first is drawn. A damaged frame does arrive, but is drawn as lost.
+   */
   add({ from, to, number, bytes, arrivals: [arrives], fate }: SentFrame, now: number): void {
     const meaning = this.meaningOf(bytes, `${from}>${to}`)
     const isLost = fate === 'damaged'
     this.all.push({ from, to, number, sent: now, arrives: isLost ? undefined : arrives, isMissed: false, ...meaning })
   }
 
-  /** Marks the messages in flight to a member that goes down as lost. */
+  /** Called when the member `id` goes down. It misses the messages that are still on their way to it. */
   markMissed(id: NodeId, now: number): void {
     for (const message of this.all.slice(-missedSearchMax))
       if (message.to === id && (message.arrives ?? 0) > now) message.isMissed = true

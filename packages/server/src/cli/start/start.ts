@@ -87,12 +87,14 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   // With an empty environment, `ServiceManager` finds no systemd, and does nothing.
   const systemd = new ServiceManager(process.connected ? {} : process.env, log)
 
-  // The signal handlers are installed before the member exists. Until it serves, a stop signal exits at once.
+  // The signal handlers are installed before the member exists, so `serverOnceStarted` is set only in step 2. SIGHUP
+  // either reloads the member's files, or is one of the `stopSignals`. Until the member serves, those exit at once.
   let serverOnceStarted: RunningServer | undefined
   const stopSignals = setUpSighup(config, systemd, () => reload(serverOnceStarted, log))
   const removeStartupHandlers = exitAtOnceOn(stopSignals)
 
-  // 2. Start the member.
+  // 2. Start the member. Files that it needs only later are loaded now, because an upgrade of the package may delete
+  // them. The two `collect…` functions tune garbage collection, and `prepareExit` flushes the log.
   loadLateFiles()
   collectLessOften(log)
   const server = await startServer(config, log).catch(async (error: unknown) => {

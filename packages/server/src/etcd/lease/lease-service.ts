@@ -74,7 +74,8 @@ function* respondWithTimeToLive(
   { id, keys: wantsKeys }: TimeToLiveRequest,
   remainingSeconds: number,
 ): Steps<void> {
-  // Any valid caller may ask for the time. Listing the lease's keys requires permission to read them.
+  // Any valid caller may ask for the time. Listing the lease's keys requires permission to read them. `checkRule`
+  // identifies the caller, and then applies the given rule, which returns an error or undefined.
   const refused = etcd.access.checkRule(call, (store, caller) =>
     wantsKeys ? refuseLeaseKeys(store, caller, id) : undefined,
   )
@@ -91,7 +92,7 @@ function* respondWithTimeToLive(
   for (let start = 0; start < keyNumbers.length; start += itemsPerStep) {
     if (start > 0) yield
     const keys = Array.from(keyNumbers.subarray(start, start + itemsPerStep), (number) => keyTable.view(number))
-    // Protobuf omits fields that are zero, so this appends only the keys to the response.
+    // The ID and the two times were written above. Protobuf omits fields that are zero, so this appends only the keys.
     response.add((out) => writeTimeToLive(out, 0n, 0, 0, keys))
   }
 

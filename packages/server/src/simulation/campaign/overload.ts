@@ -9,6 +9,9 @@ import type { Trial } from './trial.ts'
 
 // A check of `synod simulate server`. An overloaded cluster can waste all of its capacity on writes whose callers have
 // already given up, so that almost none succeeds. It must refuse some writes instead, and complete the others in time.
+//
+// A `Trial` is the run of one seed. Its methods `markInForce` and `count` assert nothing: they only record what the
+// seed has put to the test. The check fails by throwing a `violation`, which names the broken guarantee.
 
 /** The parameters of an overload: a burst of writes, followed by twice as many as the cluster can take. */
 export interface Overload {
@@ -39,6 +42,8 @@ const leaseSeconds = 5
 /** Checks that a healthy cluster without other clients does useful work under overload, and recovers from it. */
 export async function checkOverload(trial: Trial, overload: Overload): Promise<void> {
   const { capacity, timeoutMs } = overload
+
+  // Before the writers start, every member must serve reads.
   await checkEveryMember(trial)
   const members = await membersFor(trial, overload)
   await using writers = new Writers(trial, members, overload)

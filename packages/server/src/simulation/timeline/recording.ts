@@ -51,7 +51,10 @@ export function record<Self extends object>(
   )
 }
 
-/** Returns a function that formats the call like source code, without trailing undefined arguments. */
+/**
+ * Returns a function that formats the call like source code, without trailing undefined arguments. Most timelines are
+ * never printed, so `sketch` only copies the arguments now, and formats them when that function is called.
+ */
 export function callText(method: string, values: readonly unknown[]): () => string {
   const count = values.findLastIndex((value) => value !== undefined) + 1
   const argumentsText = sketch(...values.slice(0, count))

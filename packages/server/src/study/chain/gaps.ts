@@ -1,7 +1,7 @@
 import type { ChainReader } from 'synod/internal/chain/bitcoin'
 
-// Finds the heights that the files of `synod chain verify` lack. The `ChainReader` has sorted the headers into segments,
-// each of which runs without a gap from its header `start` to its header `best`.
+// `synod chain verify` reads Bitcoin block headers from files, and this finds the heights that those files lack. The
+// `ChainReader` has sorted the headers into segments, each of which runs without a gap from `start` to `best`.
 
 /** A range of heights, including both ends. */
 interface Gap {

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
 test('bounds that conflict with the chosen initial state are a usage error', async () => {
-  // `synod explore` limits its search with bounds such as `--elections`. `--begin 2` starts it from a prepared state,
-  // which takes more than one election to reach.
+  // `synod explore` limits its search with bounds such as `--elections`. `--begin 2` starts it after a scripted run
+  // with two elections, which `--elections 1` does not allow. `runHere` runs the command in this process.
   const { code, stderr } = await runHere('explore raft --begin 2 --terms 2 --elections 1 --proposals 0'.split(' '))
 
   expect(stderr).toContain('invalid combination of bounds for raft')

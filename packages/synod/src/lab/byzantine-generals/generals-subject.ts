@@ -42,9 +42,11 @@ const injectedFaults = ['crash', 'powerCut', 'stall'] as const
 export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lockStepSubject({
   name: 'byzantine-generals',
   codec: oralMessagesCodec,
+  // Each run draws its number of generals from this list, so the repeated numbers are more likely.
   sizes: [4, 4, 5, 6, 7, 7, 7, 8],
   // The highest m for this number of generals. A run's own m is `settings.faults`.
   faultsOf: (generals) => Math.floor((generals - 1) / 3),
+  // The orders that a loyal commander may give.
   values: orders,
   make: (env, nodes, settings) =>
     new OralMessages(env, nodes, { commander: settings.sender, traitors: settings.faults, orders: allOrders }),
@@ -75,13 +77,15 @@ export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> 
       orders: allOrders,
       instance,
     }),
-  // A simple traitor signs another order as if it were the commander. That is valid only if it really is.
+  // A simple traitor signs another order as if it were the commander. The others accept that only from the commander.
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'signed-messages', instance, sender: env.self }, { value, signatures: [] }),
   attacks: signedAttacks({ protocol: 'signed-messages', instance, values: allOrders, hasOnlyTheseValues: true }),
   faults: injectedFaults,
-  // `state.orders` lists the validly signed orders that a general has seen. It may hold all of them.
+  // The `rules` are checked in each round: a loyal general accepts every order from a loyal one, and relays each new
+  // order. `state.orders` lists the orders that it has accepted, which may be all of them.
   rules: signedRules((state: SignedState) => state.orders, allOrders.length),
+  // The `properties` are checked after the last round. Here, all loyal generals must have seen the same orders.
   properties: [sameOrders],
   situations: [
     whenever('two orders are seen', ({ state }) => state.place?.orders.length === 2),

@@ -20,6 +20,7 @@ interface SignedBlock {
   readonly parent: Entry
 }
 
+/** Compares each new block of a run with its producer's earlier ones. The `liars` are faulty, and are not checked. */
 export function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
   return {
     name: 'a producer confirms a height once, and keeps to its lock',
@@ -50,14 +51,17 @@ export function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node>
 }
 
 /**
- * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that,
- * because the ancestor may only seem old to a clock that is far ahead. The others would ignore the block until its slot
- * comes, and all that time its lock could keep the producer from building on their chain.
+ * Whether the block confirms an ancestor that is more than eight rounds older.
+ *
+ * An honest producer does not do that, because such a gap may mean that its own clock is far ahead. The other nodes
+ * would then ignore its block until that block's slot comes. Until then, the lock that the producer took with the block
+ * could keep it from building on their chain.
  */
 function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
   const { slot, confirmsFrom, parent } = entry.block
   const slotsPerRound = entryIn(state, parent).schedule.length
   const oldestSlot = slot - 8 * slotsPerRound
+  // `ancestry` lists the block and its ancestors above the given height, which are the blocks that it confirms.
   return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
 }
 

@@ -24,6 +24,7 @@ export class Requests implements Requested {
   /** The length of all requests so far, which counts toward the limit for one command. */
   private length = 0
 
+  /** `system` has the stored timers and events. `rules` says which features the cluster's upgrades have turned on. */
   constructor(system: SystemState, rules: Rules) {
     if (!rules.timersAndEvents)
       throw new Error(
@@ -47,8 +48,9 @@ export class Requests implements Requested {
 
     const value = this.encodeWithinLimit(command, 'command', name.length)
 
-    // When the table is full, a new timer is accepted only if it replaces one whose command is at least as long.
-    // Without that exception, a recurring timer would end because others have filled the table.
+    // The limit is on the total length of the stored timers. Once it is reached, a new timer is accepted only if it
+    // replaces one whose command is at least as long. Without that exception, a recurring timer would end because
+    // others have used up the space.
     const isFull = storedTimers.length >= options.limits.timersLength
     if (isFull && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
@@ -59,6 +61,7 @@ export class Requests implements Requested {
 
   /** The length of the command that a new timer with this name would replace, or 0 if it would replace none. */
   private replaceableLength(name: string): number {
+    // A `pending` timer fires when it is due. A `waiting` one is suspended until all members have its command.
     const { pending, waiting } = this.system.timers
     return (pending.get(name) ?? waiting.get(name))?.value.length ?? 0
   }

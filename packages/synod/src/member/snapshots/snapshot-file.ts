@@ -52,7 +52,10 @@ export class SnapshotWriter {
   length = 0
   /** The checksum of everything so far, which the next piece continues. */
   private crc = 0
-  /** Reused for all pieces. A new buffer for each would trigger frequent full garbage collections. */
+  /**
+   * Encodes the next part of the file into its buffer, which is named `control`. It is reused for all pieces, because a
+   * new buffer for each would trigger frequent full garbage collections.
+   */
   private readonly out = new Writer()
 
   constructor(disk: Pick<Disk, 'write'>, name: string, checksum: Checksum) {

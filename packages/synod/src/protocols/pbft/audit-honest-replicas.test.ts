@@ -37,7 +37,8 @@ test('honest replicas are never accused, despite message loss, view changes and 
 
 test('after a membership change, the audit checks the new primaries and does not require earlier votes to be reported', () => {
   const world = pbftWorld('abcde')
-  // Each configuration is a group of replicas, and has its own range of views.
+  // Each configuration is a group of replicas, and has its own range of views. They are numbered from 0, so `view` is
+  // the first view of `later`.
   const first = { replicas: ['a', 'b', 'c', 'd', 'e'] }
   const later = { replicas: ['b', 'c', 'd', 'e'] }
   const audit = newAudit(world, [first, later])
@@ -45,7 +46,8 @@ test('after a membership change, the audit checks the new primaries and does not
   const x = requestOf(world, 'c', 'x')
   const y = requestOf(world, 'c', 'y')
 
-  // d commits x in the first configuration, and omits it from a view-change message in the next.
+  // d commits x in the first configuration, and omits it from a view-change message in the next. Within a single
+  // configuration, the audit would count that omission as a contradiction.
   const before = signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, x)
   const commits = [{ signer: 'd', signature: signedVote(world, 'd', 'commit', before).signature }]
   audit.add({ type: 'decided', certificate: { ...before, commits }, request: x })

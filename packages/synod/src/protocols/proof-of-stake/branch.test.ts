@@ -15,9 +15,11 @@ import type { Vote } from './vote.ts'
 //     checkpoint     genesis        '2'         '4'        ...    '12'
 //
 // A checkpoint is the block at which an epoch begins, and its `root` is that block's ID. A vote links a justified
-// checkpoint (its source) to a later one (its target). `branchIn(epoch, branch, lastBlockId, options)` advances a
-// branch to that epoch without further blocks. While nothing is finalized, validators that do not vote lose stake (the
-// leak), and a higher `leakQuotient` makes that slower.
+// checkpoint (its source) to a later one (its target). If two thirds of the stake vote for a link, its target becomes
+// _justified_. If the link is also short, at most two epochs, its source can become _finalized_.
+//
+// `branchIn(epoch, branch, lastBlockId, options)` advances a branch to that epoch without further blocks. While nothing
+// is finalized, validators that do not vote lose stake (the _leak_). A higher `leakQuotient` makes that slower.
 
 const stakes = { a: 3000, b: 3000, c: 3000 }
 const genesis = { time: 0, balances: {}, stakes }
@@ -96,20 +98,23 @@ test('pitfall N15: only inactive validators lose stake, starting in the fifth ep
   const atSlot12 = present(extend(atSlot2, 12), 'epoch 6')
   const atSlot13 = present(extend(atSlot12, 13, { votes: [vote('a', '12', { epoch: 6 })] }), 'it contains a vote')
 
+  // Votes for epoch 6 may arrive until epoch 7 ends, so only then are b and c penalized for missing it.
   const { stakes: remaining } = branchIn(8, atSlot13, '13', options)
   expect(remaining['a']).toBeGreaterThan(remaining['b'] ?? 0)
   expect(remaining['b']).toBe(remaining['c'])
 })
 
 test('rounding does not increase the leak for small stakes', () => {
+  // Even in epoch 200, the penalty is only about 3000 × 200 / 2²⁴ = 0.04. It must not be rounded up to a whole unit.
   const slow = { ...options, leakQuotient: 2 ** 24 }
   expect(branchIn(200, atSlot2, '2', slow).stakes).toEqual(stakes)
 })
 
 test('a branch that justifies without finalizing keeps a short list, and still accepts its oldest source', () => {
-  // Every third epoch has one block, in its second slot, so the epoch's checkpoint is the block before it. The block's
-  // votes link the genesis block to that checkpoint. Such long links justify their targets, but only a link to one of
-  // the next two epochs finalizes its source. Here a block's ID is its epoch.
+  // Every third epoch has one block, whose ID here is its epoch. The block is in the epoch's second slot, so the
+  // epoch's checkpoint is the previous block. All votes link the genesis block to that checkpoint. These links justify
+  // their targets, but are too long to finalize anything. So the genesis block drops out of the list `justified`, and
+  // must be accepted as a source nevertheless.
   const slow = { ...options, leakQuotient: 2 ** 24 }
   let tip = atGenesis
   for (let epoch = 3; epoch <= 30; epoch += 3) {

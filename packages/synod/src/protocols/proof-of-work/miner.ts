@@ -54,10 +54,11 @@ export function announceIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: 
   if (isBehind) env.sendAhead(peer, { type: 'head', id: chain.head })
 }
 
+/** Adds a block to the tree, and follows the branch with the most work. Returns true if any block was connected. */
 export function takeBlock(miner: Miner, block: Block): boolean {
   const { chain, env, options } = miner
-  // The hash must meet the block's own target, which may be no easier than the genesis block's. `isValid` checks later
-  // that the target is the right one.
+  // The hash must meet the block's own target, which may be no easier than the genesis block's. Whether that target is
+  // the right one for the block's branch is checked later, when the tree connects the block to its parent.
   if (!hasWork(block, options.genesis.bits)) return false
 
   // A block from the future may become valid later, so drop it without marking it invalid.
@@ -73,6 +74,8 @@ export function takeBlock(miner: Miner, block: Block): boolean {
 
     const change = followIfBetter(miner, entry)
     if (change === undefined) continue
+
+    // Tell the host about the new chain, which is unchanged up to the height `kept`.
     reportAdopted(miner, change.kept)
     decideConfirmed(miner)
   }
@@ -92,7 +95,10 @@ export function followIfBetter(
   return mostWork(head, entry) === entry ? chain.moveTo(entry.block.id) : undefined
 }
 
-/** Decides the blocks that have enough confirmations. A block counts as its own first one, hence the `+ 1`. */
+/**
+ * Decides the blocks that have enough confirmations. `applied.length` is the head's height, and a block counts as its
+ * own first confirmation. So with a head at height 10 and 6 confirmations, the blocks up to height 5 are decided.
+ */
 export function decideConfirmed(miner: Miner): void {
   decideUpTo(miner, miner.state.applied.length - miner.options.confirmations + 1)
 }

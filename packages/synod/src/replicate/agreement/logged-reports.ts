@@ -12,14 +12,14 @@ import { membersWithout } from '../upgrade/features.ts'
 import type { Report } from './tally.ts'
 
 /**
- * The replicated state keeps two digests of each member, and each digest may have a note. A member that restarts may
- * send both notes again, so twice as many are kept.
+ * How many `ContentNote`s are kept of each member (see the class below). The replicated state keeps a member's last two
+ * digests, and each may have a note. A member that restarts may send both notes again, which makes four.
  */
 const notesPerMember = 4
 
 /**
  * Members compare their states by writing checksums into the log. This class collects those checksums, as one `Report`
- * for each member and log index. A report has up to three kinds:
+ * for each member and log index. A report has up to three kinds of checksums:
  *
  * - `sum` is the checksum of the state's snapshot. Every report has it.
  * - `content` is a checksum of the state itself, for a machine that can write different snapshots of equal states.
@@ -27,6 +27,7 @@ const notesPerMember = 4
  *
  * In a fully upgraded cluster, a member writes all of them in one `Digest`, with `content` and `extra` in its
  * `details`. Until then, the digest has only `sum`, and the member writes the other two in a separate `ContentNote`.
+ * A _note_ is a message that travels through the log, but does not change the replicated state.
  */
 export class LoggedReports {
   private readonly member: Pick<LocalMember, 'status' | 'peersRespondTo'>
@@ -47,6 +48,7 @@ export class LoggedReports {
     })
   }
 
+  /** Returns a report for each digest that the replicated state keeps. */
   all(): Report[] {
     return this.machine.schedule.reports.map((digest) => this.reportOf(digest))
   }
@@ -54,7 +56,8 @@ export class LoggedReports {
   private reportOf({ member, index, sum, details }: Digest): Report {
     if (details !== undefined) return { member, index, sum, ...details }
 
-    // Only `details` can say that the member's state is copied from a peer, or disputed by one.
+    // `isCopy` says that the member's state is an unconfirmed copy of a peer's, and `isDisputed` that it differs from a
+    // peer's. Only `details` has these flags, so without it both count as false.
     const report = { member, index, sum, isCopy: false, isDisputed: false }
     const note = this.notes.get(member)?.find((candidate) => candidate.index === index && candidate.sum === sum)
     if (note !== undefined) return { ...report, content: note.content, extra: note.extra }
@@ -75,6 +78,7 @@ export class LoggedReports {
     const { storage } = this.machine
 
     // For a storage with `extra` checksums, notes are sent by the releases that have the feature `compare`.
+    // `peersRespondTo` is true unless some peer is known to run a release without it.
     const hasExtraSums = extraSumsKeeperOf(storage) !== undefined
     if (hasExtraSums) return member.peersRespondTo('compare')
 

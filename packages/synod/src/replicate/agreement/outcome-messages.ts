@@ -4,6 +4,7 @@ import type { Verdict } from './verdicts.ts'
 // The messages with which the `OutcomeGuard` halts a member whose `apply` treats a command differently than before its
 // restart, or than on the other members. Each says what the operator must do. A `command` is a command's number.
 
+/** `apply` throws for a command that was applied before. `appliedWhere` is a phrase such as "before this restart". */
 export function nowThrowsMessage(command: number, appliedWhere: string, { name, message }: Thrown): string {
   return (
     `command ${command} was applied ${appliedWhere}, but ` +
@@ -12,6 +13,10 @@ export function nowThrowsMessage(command: number, appliedWhere: string, { name, 
   )
 }
 
+/**
+ * The members have voted on a command, and their `verdict` is the opposite of what this member did. `isSaved` says that
+ * this member's outcome is already in a state on its disk, so that a restart cannot correct it.
+ */
 export function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): string {
   const cause =
     verdict === 'rejected'

@@ -29,7 +29,7 @@ export class MemberLevels {
     return this.members.filter((id) => this.levelOf(id) < newestLevel)
   }
 
-  /** The members that have published that their option `holdUpgrade` is set. */
+  /** The members whose option `holdUpgrade` is set, with which they refuse their consent to a higher level. */
   get holders(): NodeId[] {
     const { membership, committedMembership } = this.member.status
     return this.members.filter((id) => isHolding(membership, id) || isHolding(committedMembership, id))
@@ -51,8 +51,8 @@ export class MemberLevels {
     const { member } = this
     if (id === member.self) return newestLevel
 
-    // The handshake of a live connection is more recent than the membership. If the handshake is that of the earliest
-    // builds, which know no levels, the member has gone back to such a build, whatever it has published before.
+    // The member may have published a level, and then gone back to one of the earliest builds, which know no levels.
+    // Such a build is recognized by the handshake of its connection, which is more recent than the membership.
     if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status

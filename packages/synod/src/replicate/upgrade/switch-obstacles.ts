@@ -21,8 +21,9 @@ export type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migrati
  * Explains why the cluster has not switched to a newer version of the user's state machine, for events, logs and
  * errors. `SwitchConditions` makes the decision itself.
  *
- * A _blocker_ is a member that prevents the switch, normally a voter whose code lacks the version. _Dialects_ are
- * versions of the machine's library, such as SQLite, that are known to behave differently.
+ * Each member _advertises_ in the membership which versions its code has. A _blocker_ is a member that prevents the
+ * switch, normally a voter whose code lacks the version. _Dialects_ are versions of the machine's library, such as
+ * SQLite, that are known to behave differently.
  */
 export class SwitchObstacles {
   /** The owner sets this once a migration has failed. */
@@ -47,12 +48,15 @@ export class SwitchObstacles {
     if (machine.version >= version) return undefined
     if (this.failedMigration !== undefined) return this.failedMigration
 
+    // The switch also waits for learners that lack the version, unless they have long been unreachable.
     const { membership } = member.status
     const members = [...blockersOf(membership, version), ...conditions.awaitedLearners(version)]
       .filter((candidate) => candidate !== member.self)
       .map(nameIn)
     if (members.length > 0) return notDeployed(version, members)
 
+    // All members have the version. The switch may still wait because the voters have different migrations, because
+    // their libraries are different dialects, or because the migration needs an upgrade of Synod itself.
     const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason = conditions.migrationMismatch ?? dialects ?? conditions.whyAwaitsSynodUpgrade(version)
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
@@ -97,6 +101,8 @@ export class SwitchObstacles {
     const { migrationMismatch } = this.conditions
     if (migrationMismatch !== undefined) return migrationMismatch
 
+    // A machine's _kind_ says how it stores its state, such as `sqlite`. If a majority has the version (`maySwitch`),
+    // it may still have another kind than this member. Otherwise, the only explanation left is a missing quorum.
     const kind = this.parts.code.kinds.get(version) ?? ''
     return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
       ? `this member has a ${kind} machine, but no majority of the members does`

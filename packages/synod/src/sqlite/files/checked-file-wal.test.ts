@@ -14,7 +14,8 @@ import {
 //
 // `createDatabase` returns the directory of a closed database with the row 1 in table `t`, and `damage` flips a bit in
 // a file. `open(directory)` starts a storage, `run` applies SQL to it as a command, and `values` lists `t.v`.
-// `afterCrash` copies a directory as a crash would leave it.
+// `insertAndSave(store, n)` inserts n into `t`, and commits with n as the log index. `afterCrash` copies a directory as
+// a crash would leave it, and `corrupt` matches the error for a damaged database.
 
 /** Windows refuses to delete a file that SQLite has open. */
 const canDeleteOpenFiles = process.platform !== 'win32'
@@ -26,6 +27,8 @@ test('an older WAL is refused, and is not copied into the database', () => {
   const store = open(directory)
   insertAndSave(store, 2)
   const olderWal = readFileSync(fileIn(directory, '-wal'))
+
+  // The database moves on, also in a second table, so that the copy of the WAL becomes outdated.
   run(store, 'INSERT INTO loose VALUES (3)')
   insertAndSave(store, 3)
   store.close()

@@ -17,6 +17,7 @@ test('alarms appear in snapshots in a canonical order, and do not affect the key
     member: fc.constantFrom(0n, 1n, 5n, 2n ** 63n, 2n ** 64n - 1n),
     quotaBytes: fc.constantFrom(0, 1000, Number.MAX_SAFE_INTEGER),
   })
+  // `hashKv(0)` hashes the keys up to the newest revision. It returns a computation to `finish`, or else an error.
   const hashOf = (store: Store): unknown => {
     const hash = store.hashKv(0)
     return 'finish' in hash ? hash.finish() : hash

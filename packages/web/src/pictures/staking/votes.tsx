@@ -58,7 +58,8 @@ export function Threshold(): JSX.Element {
 /**
  * Shows why a conflicting checkpoint cannot get two thirds of the stake honestly. Suppose that 80% has voted for the
  * latest link. A rival can get the other 20% for free, but the remaining 47% must come from validators that have voted
- * already. Their second vote breaks a rule, for which they lose their stake.
+ * already. They lose their stake for that second vote, because it either has the same target epoch as their first, or
+ * is a _surround vote_: its link begins before the first one's, and ends after it.
  */
 export function Rival(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props)

@@ -3,14 +3,18 @@ import { phrase, type Phrase } from '../../recording/phrase.ts'
 import { Words } from '../../view/words.tsx'
 import { Edge, type ViewProps } from './zones.tsx'
 
-// Fixed drawings for the proof of Lemma 3 in the FLP paper, which says that any message M can be delivered eventually
-// without ending the bivalence. The proof assumes the opposite: whenever M is delivered, it settles the value. Both
-// values are still possible, so M settles 1 at some moments and 0 at others. There must then be a single event E that
-// makes the difference: "M, then E" settles 1, and "E, then M" settles 0. M and E happen either at two members or at
-// one, and both cases lead to a contradiction.
+// Fixed drawings for the proof of Lemma 3 in the FLP paper, on the impossibility of asynchronous consensus. A
+// _configuration_ is a state of the whole system. It is _bivalent_ if both 0 and 1 can still be decided, and _0-valent_
+// or _1-valent_ once the value is settled.
+//
+// The lemma says that any message M can be delivered eventually in a way that leaves the system bivalent. The proof
+// assumes the opposite: whenever M is delivered, it settles the value. Both values are still possible, so M settles 1
+// at some moments and 0 at others. There must then be a single event E that makes the difference: "M, then E" settles
+// 1, and "E, then M" settles 0. M and E happen either at two members or at one, and both cases lead to a contradiction.
 //
 // The CSS classes `only-0`, `both` and `only-1` put an element in the column (the zone) for 0-valent, bivalent or
-// 1-valent configurations. `part(...names)` names an element, and returns a CSS class if the lesson highlights it.
+// 1-valent configurations. `part(...names)` names an element, and returns a CSS class if the lesson highlights it. In a
+// `phrase` template, an array such as `${['a']}` is shown as highlighted member names.
 
 /** The configuration in which the order of M and E would settle the value. */
 function Fork({ part }: ViewProps): JSX.Element {

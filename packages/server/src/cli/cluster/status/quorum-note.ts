@@ -11,7 +11,9 @@ export function quorumNote(reports: readonly StatusReport[], members: readonly M
   if (clusterIds.size > 1)
     return ['these members belong to different clusters: run `synod doctor` with the same --endpoints']
 
+  // `isLost` says that fewer voters are known to be `running` than are `needed`, and that no report suggests otherwise.
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
+
   // A voter that has lost data is `repairing`: it cannot vote until a quorum of the other voters has repaired it. If
   // fewer than a quorum of the voters are intact, the repair can never finish.
   if (repairing > 0 && voters - repairing < needed) {
@@ -23,6 +25,7 @@ export function quorumNote(reports: readonly StatusReport[], members: readonly M
   const anyResponded = reports.some(({ response }) => response !== undefined)
   if (!isLost || !anyResponded) return toleranceNote(reports, members)
 
+  // The note begins with the `reasons`: one sentence for each voter that is reported as unhealthy.
   const hint = askAllHint(reports, members)
   return [
     ...(reportedHealth(reports, members)?.reasons ?? []),

@@ -63,12 +63,16 @@ function faultFields(nodes: readonly string[]): FaultFields {
     jump: { at: time, node, by: time },
     // `turn` is the time that the node takes for each event.
     slow: { ...onNode, turn: time },
+    // The process is paused.
     stall: onNode,
     crash: onNode,
     // The power fails after this many more changes to the disk.
     powerCut: { ...onNode, operations: integer(0, amountMax) },
+    // All machines lose power. The nodes in `except` are only killed, and so keep their unsynced writes.
     blackout: { ...period, except: list(node) },
+    // The disk is replaced by an empty one.
     wipe: onNode,
+    // A journal or snapshot file is truncated or deleted.
     truncation: onNode,
     // The disk is replaced by a copy of this age.
     revert: { ...onNode, age: time },
@@ -79,6 +83,7 @@ function faultFields(nodes: readonly string[]): FaultFields {
     fullDisk: { ...onNode, spare: number(0, amountMax) },
     stalledDisk: onNode,
     slowDisk: { ...onNode, syncTime: time },
+    // The process can open no more files.
     noDescriptors: onNode,
     unreadable: { ...onNode, blocks: integer(1, 1000) },
   }

@@ -1,4 +1,5 @@
-// Draws the two optional dangers of a log engine's random run: disk damage and membership changes.
+// Draws the disk damage and the membership changes for a random test run of a log engine, such as Raft.
+// `choose(stream, n)` draws an integer from 0 to n - 1 from a seeded stream of random numbers.
 
 import { choose, present, type MembershipChange, type NodeId, type RandomState } from '../../../core/index.ts'
 import type { EngineMember } from './engine-member.ts'

@@ -3,9 +3,10 @@ import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/ben-or-world.ts
 
 // Goal: with two Byzantine nodes, a node that decides from announcements keeps voting while others depend on it.
 //
-// `benOrWorld(11, options)` creates the nodes p1 to p11. In each round, a node sends two votes, a `report` and a
-// `proposal`, and waits for nine of each. A node that decides announces that in a `decided` message, and f + 1 = 3
-// announcements make another node decide too. A node's `repeat` timer runs for as long as it votes.
+// `benOrWorld(11, options)` creates the nodes p1 to p11, of which f = 2 may be faulty. In each round, a node sends two
+// votes, a `report` and a `proposal`, and waits for 11 - f = 9 of each. A node that decides announces that in a
+// `decided` message, and f + 1 = 3 announcements make another node decide too. A node's `repeat` timer runs for as long
+// as it votes. `world.ask(id, action)` calls a method of that node.
 //
 // Method: the faulty p10 and p11 help only p1 to decide, announce their own decisions only to p2, and fall silent. So
 // p2, the "early decider", decides. But the seven nodes p3 to p9 need a proposal from every honest node, including p2.
@@ -28,7 +29,7 @@ describe('with two Byzantine nodes', () => {
     world.deliverAll(({ to, message }) => ['p1', ...faulty].includes(to) && message.type === 'proposal')
     world.deliverAll(({ to, message }) => to === 'p2' && message.type === 'decided')
 
-    // The faulty nodes fall silent. Without p2's proposal, the others can get only eight.
+    // The faulty nodes fall silent. Without p2's proposal, the others can get only eight: those of p1, and of p3 to p9.
     for (const id of faulty) world.crash(id)
     for (const envelope of world.underWay.filter(({ from }) => faulty.includes(from))) world.lose(envelope)
     return world

@@ -29,9 +29,10 @@ export interface Call {
   /** A command gets its number when it is first sent, and keeps it for all attempts. Until then, it is 0. */
   sequence: number
   /**
-   * A point in the cluster's history, as a count of applied commands, before which no attempt was applied. Members
-   * eventually forget a client. With this count, a member that has no record of the client can tell whether it may have
-   * applied the command before it forgot the client.
+   * A count of applied commands. With 500, for example, this command is certainly not among the cluster's first 500.
+   *
+   * Members eventually forget a client. A member that has no record of the client needs this count to tell whether it
+   * may have applied the command before it forgot the client.
    */
   since: number
   /** The connection of the attempt in flight, if there is one. */
