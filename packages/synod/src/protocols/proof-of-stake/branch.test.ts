@@ -105,7 +105,7 @@ test('pitfall N15: only inactive validators lose stake, starting in the fifth ep
 })
 
 test('rounding does not increase the leak for small stakes', () => {
-  // Even in epoch 200, the penalty is only about 3000 × 200 / 2²⁴ = 0.04. It must not be rounded up to a whole unit.
+  // Even in epoch 200, the penalty is only about 3000 * 200 / 2 ** 24 = 0.04. It must not be rounded up to 1.
   const slow = { ...options, leakQuotient: 2 ** 24 }
   expect(branchIn(200, atSlot2, '2', slow).stakes).toEqual(stakes)
 })
