@@ -3,6 +3,10 @@ import { aAtRevision2, Recorder, twoPuts, unchangedAt, unknown, write } from './
 
 // The checker of the chaos runs reports stale and wrong reads. Each test records a correct history, adds a wrong
 // response with `record`, and compares the names of the violated rules. `twoPuts` writes a at revision 2 and b at 3.
+//
+// `record(request, response)` only adds a call to the history, and `apply` only changes the store. `read` makes a
+// correct read. `unchangedAt(revision, found)` is the response of a read that saw the keys `found` at that revision. A
+// `serializable` read may be stale, but must still be exact at the revision that it reports.
 
 describe('a read is reported if', () => {
   test('it misses a write that was acknowledged before it began', () => {
@@ -14,9 +18,12 @@ describe('a read is reported if', () => {
 
   test('it returns older data than an earlier read', () => {
     const run = new Recorder()
+    // The write takes effect at revision 2, but its outcome is unknown. So only the first read proves that it happened.
     run.record(write([{ key: 'a', value: '1' }]), unknown)
     run.apply([{ key: 'a', value: '1' }])
     run.read('a')
+
+    // The second read sees the empty store of revision 1.
     run.record({ type: 'read', keys: ['a'], serializable: false }, unchangedAt(1))
 
     expect(run.rules()).toEqual(['a read is never stale'])

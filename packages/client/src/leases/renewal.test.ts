@@ -3,6 +3,9 @@ import { Cluster } from '../cluster/cluster.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 
+// `Renewals` renews the leases that it is told to `keep`, by sending requests with `cluster.ask`. A `LeaseClock` tracks
+// how many milliseconds a lease certainly has `left`. It counts from when the request for the lease was sent.
+
 test('a lease whose response was slow is renewed before it is lost', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime'] })
   onTestFinished(() => void vi.useRealTimers())
@@ -10,7 +13,8 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
   const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
   const clock = new LeaseClock()
   const ttlSeconds = 10
-  clock.renewed(process.hrtime.bigint(), ttlSeconds)
+  const grantSentAt = process.hrtime.bigint()
+  clock.renewed(grantSentAt, ttlSeconds)
   // The client relies on nine tenths of the TTL. The response to the grant takes 7 of those 9 seconds, so a renewal
   // after the usual third of the TTL would come too late.
   vi.advanceTimersByTime(7000)

@@ -25,6 +25,10 @@ export interface BodySender {
  */
 export class BodyReader {
   private readonly bodyBytesMax: number
+  /**
+   * Counts how often each limit was hit. `http_body_bytes` is for one body that is too large, and `http_bodies_bytes`
+   * for a connection that is closed because all bodies together use too much memory.
+   */
   private readonly limitHits: HttpCounters['limitHits']
 
   constructor(bodyBytesMax: number, limitHits: HttpCounters['limitHits']) {
@@ -82,6 +86,7 @@ export class BodyReader {
 
     const onEnd = (): void => {
       stop()
+      // `splice` empties the list, so that the chunks can be freed while the request is handled.
       done(Buffer.concat(chunks.splice(0), length))
     }
 

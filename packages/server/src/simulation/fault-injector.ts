@@ -135,6 +135,8 @@ export class FaultInjector {
       removeCause()
     }
 
+    // Start the fault. `kind.begin` returns the function that undoes it, which `endFault` above calls later. The fault
+    // gets `endFault` so that it can end itself, as a lost response does once it has hit a write.
     const removeCause = kind.begin(record, { random, operator: this.operator, end: endFault, markEffectsOver })
     this.pendingEnds.add(endFault)
 

@@ -12,7 +12,11 @@ import { decodeValue } from './values.ts'
  * Performs the log's operations on timers, for `MachineState`. A _timer_ is a command that is scheduled for later. In
  * its row, `value` is the encoded command.
  *
- * The _guard_ has the last word on whether a command is applied or rejected, and may stop this member.
+ * In the methods below, `entry` is the log entry that holds the operation, and `time` is the clock of the member that
+ * has proposed it. `state.clock` is the cluster's time so far. It never goes back, so the later of the two counts.
+ *
+ * The _guard_ has the last word on whether a command is applied or rejected, and may stop this member. The _observer_
+ * is only told what has happened.
  */
 export class TimerRunner {
   private readonly state: CommandHost
@@ -39,17 +43,17 @@ export class TimerRunner {
     const requests = new Requests(this.state.system, this.state.rules)
     requests.cancel(timer.name)
 
-    const outcome = this.runner.applyCommand(
-      entry,
-      { text: timer.value, time, isStrict: true, isAmongDialects },
-      requests,
-    )
+    // A strict command is checked for common mistakes in the user's code.
+    const command = { text: timer.value, time, isStrict: true, isAmongDialects }
+    const outcome = this.runner.applyCommand(entry, command, requests)
+
+    // A rejected command does not commit, so its timer is still pending, and has to be removed now.
     if (outcome.type === 'thrown') this.fail(timer, time, outcome)
   }
 
   /**
-   * Removes a timer whose command was rejected. If the cluster's rules allow it, the timer is kept in a list of failed
-   * ones.
+   * Removes a timer whose command was rejected. Once the cluster has been upgraded to the rule `keptTimers`, the timer
+   * is kept in a list of failed ones. Before that, it is deleted.
    */
   fail(timer: TimedRow, time: number, outcome: Thrown): void {
     const { observer, guard } = this.parts
@@ -75,9 +79,10 @@ export class TimerRunner {
     if (affected.length === 0) return outcome
 
     // The change alters the state's checksum. Members compare checksums after the same number of commands, so the
-    // change must count as a command. It is made only if the guard has not replaced the outcome with a rejection.
+    // change must count as a command. `conclude` counts it, and returns the same outcome unless the guard rejects it.
     const finalOutcome = this.runner.conclude(entry.index, outcome)
-    if (finalOutcome === outcome) timers.change(change, affected)
+    const isAccepted = finalOutcome === outcome
+    if (isAccepted) timers.change(change, affected)
     return finalOutcome
   }
 }

@@ -11,6 +11,7 @@ const validForMs = { certain: 600_000, guess: 10_000 }
 
 interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
+  /** `now` reads the monotonic clock, and `wallClock` the time of day. Both are in milliseconds. */
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
   /** `clock` is the cluster's time, as the replicated state has it. */
   readonly machine: { readonly clock: number }
@@ -45,6 +46,7 @@ export class ClusterClock {
   /** The time at the last successful call of `read`. */
   reading = 0
   private readonly parts: ClockParts
+  /** Calls `advance` later: either `soon`, once the current event is handled, or `at` a given time. */
   private readonly alarm: Alarm
   /** The initial value has expired, so the first `read` needs a check. */
   private lastResult: CheckResult = { ownOffset: 0, correction: 0, expiresAt: -Infinity, isCertain: false }
@@ -101,6 +103,7 @@ export class ClusterClock {
   private async beginCheck(ownOffset: Offset): Promise<void> {
     const check = new ClockCheck(this.parts, ownOffset)
     this.check = check
+    // A note without a time asks the voters for theirs.
     await this.parts.member.submit({ type: 'clock', id: check.id, time: undefined })
 
     check.startWaiting()
@@ -148,7 +151,12 @@ export class ClusterClock {
     this.parts.signals.clockChecked.emit()
   }
 
-  /** Stores a result: from now on, the time for commands comes from the chosen clock instead of this member's own. */
+  /**
+   * Stores a result: from now on, the time for commands comes from the chosen clock instead of this member's own.
+   *
+   * Each clock is given as an offset: its time minus `host.now()`. If this member's wall clock is five seconds ahead of
+   * the chosen one, then `ownOffset` exceeds `chosenOffset` by 5,000, and the correction is -5,000.
+   */
   private adopt({ ownOffset, chosenOffset, confidence }: ClockChoice): void {
     const { host, machine, log } = this.parts
     const correction = Math.round(chosenOffset - ownOffset)
@@ -160,6 +168,7 @@ export class ClusterClock {
         aheadMs: -correction,
       })
 
+    // How far the cluster's time is ahead of the chosen clock, which now shows `chosenOffset + host.now()`.
     const aheadMs = Math.round(machine.clock - chosenOffset - host.now())
     if (aheadMs > lagMaxMs)
       log.warn(

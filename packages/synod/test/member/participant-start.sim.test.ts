@@ -5,8 +5,13 @@ import { DirectoryAdmission, Participant, type ParticipantEnvironment } from '..
 
 // Goal: a message that is sent only once survives the start of its sender and of its receiver. Method: participants
 // that are assembled as in production, on simulated links that open at different times.
+//
+// A `Participant` runs a user's protocol on one node. On its first start, it is in the phase `joining` until all others
+// have recorded the ID of its disk. Only then is it _admitted_, and its protocol starts. So one participant may already
+// send while another still waits. `world.run` takes milliseconds, and `world.cut.add('b>c')` cuts the link from b to c.
 
 const nodes = ['a', 'b', 'c']
+/** The participants' addresses. Simulated links need none. */
 const contacts = Object.fromEntries(nodes.map((id) => [id, '']))
 
 /** The number of messages that a participant keeps for or from each peer while it cannot deliver them. */
@@ -52,12 +57,14 @@ function startGreeters({ seed = 1, count }: { seed?: number; count: number }): G
         ports,
         contacts,
         role: 'member',
+        // No further participants may join.
         isOpen: () => false,
         identity: { cluster: 'participants', self: id, diskId, protocol: codec.protocol },
         failed: (error) => ports.halt({ code: 'disk', message: error.message }),
       })
       const make = (env: ParticipantEnvironment<number, never>): Greeter => new Greeter(env, count)
-      const settings = { observer: {}, segmentBytes: 64 * limitPerPeer, waitsForLinks: true }
+      // With `waitsForLinks`, a message waits for a link that has not opened yet, instead of being lost.
+      const settings = { observer: {}, segmentBytes: 64 * 1024, waitsForLinks: true }
       return new Participant({ id, ports, contacts, admission, make, codec, ...settings })
     },
   })
@@ -114,6 +121,7 @@ test('a peer that starts much later does not get stale messages', () => {
   world.run(2000)
   world.kill('a')
   world.kill('b')
+  // The restarted a sends its messages again. They wait at most five seconds for the link to b.
   world.start('a')
   world.run(60_000)
 

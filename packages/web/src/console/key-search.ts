@@ -11,8 +11,12 @@ const searchPage = { matches: 200, keys: 50_000 }
 
 /**
  * Finds the keys under `prefix` whose names contain `text`, ignoring case. The API has no such filter, so the names are
- * fetched and scanned here. `pages` multiplies the limits of `searchPage`. `searched` counts the keys that were
- * scanned.
+ * fetched and scanned here. `pages` multiplies the limits of `searchPage`. The result has:
+ *
+ * - `rows`: the matches.
+ * - `next`: the first key that is left to scan, or undefined if the search is complete.
+ * - `count`: how many keys there are under the prefix, whether they match or not.
+ * - `searched`: how many of those were scanned.
  */
 export async function searchKeys(
   api: Pick<Api, 'range'>,
@@ -24,12 +28,14 @@ export async function searchKeys(
   const wanted = text.toLowerCase()
   const rows: Row[] = []
   const isFull = (): boolean => rows.length >= pages * searchPage.matches
+  // The API does not accept an empty key, so an empty prefix starts at the smallest possible one.
   let next: Base64 | undefined = prefix === '' ? firstKey : prefix
   let count = 0
   let searched = 0
 
   while (next !== undefined && !isFull() && searched < pages * searchPage.keys) {
     const response = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
+    // A response counts the keys from its start to the end of the range, so only the first has the total.
     if (searched === 0) count = Number(response.count ?? 0)
     const { kvs = [], more = false } = response
 

@@ -35,6 +35,8 @@ const benOrLens: Lens<ParticipantNode<BenOrState>, BenOrLook> = {
   picture: 'coins',
   table: {
     title: 'Votes by round: report → proposal',
+    // The columns are simply numbered. The other three texts are the legend: for a final cell, for any other cell, and
+    // for the question mark.
     columns: undefined,
     firm: 'proposal made',
     open: 'report alone',
@@ -94,7 +96,10 @@ function statusOf({ round, decided }: BenOrState): Pick<Look, 'role' | 'words' |
   return { role: 'follows', words: 'waits', number: '' }
 }
 
-/** Labels a message. Its `kind` chooses the style in which it is drawn. */
+/**
+ * Labels a message. Its `kind` chooses the style in which it is drawn. A `confirmation` is a third vote in each round,
+ * which exists only in the variant where all members share a common coin.
+ */
 function meaningOf(message: Message): BenOrMeaning {
   switch (message.type) {
     case 'report':

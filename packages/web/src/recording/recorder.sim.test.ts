@@ -17,7 +17,7 @@ const emptyLens = {
   describe: () => '',
 } as unknown as Parameters<typeof storeRecorder>[1]
 
-/** Makes every write report the same revision. */
+/** Makes every write report the same revision. No order of the writes can explain that. */
 function falsified(history: History): History {
   const events = history.events.map((event) =>
     event.type === 'ok' && event.result.type === 'put' ? { ...event, result: { ...event.result, revision: 2 } } : event,
@@ -29,8 +29,12 @@ test.each([
   { name: 'a valid history', alter: (history: History) => history, invariant: undefined },
   { name: 'a non-linearizable history', alter: falsified, invariant: 'linearizability' },
 ])('the client history is checked at the end of a run: $name', async ({ alter, invariant }) => {
-  // The simulated protocol is Raft, whose history passes through `alter` before it is checked.
-  const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(alter(history), stage))
+  // The recorder passes its checker to this function, and gets the protocol to simulate (the subject). That is Raft,
+  // whose history goes through `alter` before it is checked.
+  const subjectWith = (checker: HistoryJudge) => {
+    const checkAltered: HistoryJudge = (history, stage) => checker(alter(history), stage)
+    return raftJudgedBy(checkAltered)
+  }
 
   // A random run without faults, which does not wait for the cluster to recover at its end (`patience`).
   const seed = 3

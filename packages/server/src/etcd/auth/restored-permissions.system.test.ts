@@ -38,6 +38,7 @@ test('a member that may lack a change refuses every call that needs a user', asy
   const codes = new Set<number>()
 
   const emptyRequest = Buffer.alloc(0)
+  // `rpcs` lists all methods of the API, each with the permission (`right`) that it requires.
   for (const [path, { right }] of rpcs) {
     if (right !== 'anybody') codes.add(await client.codeOf(path, emptyRequest))
   }
@@ -77,12 +78,15 @@ test('a member under repair shows its status to anybody only if it has no trace 
   // `errors` is a field of a successful status response, which reports the repair.
   expect(await client.call('Maintenance/Status', {})).toHaveProperty('errors')
 
+  // A role is such a trace: it suggests that the lost records may have enabled authentication.
   node.etcd.member.store.apply({ type: 'users', change: { type: 'roleAdd', name: 'root' } })
 
   const message = expect.stringContaining('being repaired')
   expect(await client.call('Maintenance/Status', {})).toMatchObject({ error: { code: unavailable, message } })
 })
 
+// A member acknowledges such a change only once its disk says that the change is committed (`recordCommitIndex`). After
+// a restart, it can then restore the change without a quorum.
 test('a change to the users is not acknowledged unless its commit is recorded', async () => {
   const node = await startedNode()
   const client = new EtcdClient(node.port)

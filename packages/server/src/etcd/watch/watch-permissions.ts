@@ -17,10 +17,12 @@ export function authorizeWatch(
   const caller = access.callerOf(call)
   if (isStoreError(caller)) return caller
 
+  // With authentication, the call must come from some user (the right `keys`), who must be allowed to read this range.
   const refused = access.checkRight(call, 'keys') ?? refuseReading(member.store, caller, keys)
   return refused ?? caller
 }
 
+/** Tells an error from a user. Only an error has a `type`. */
 export function isStoreError(result: Caller | StoreError | undefined): result is StoreError {
   return result !== undefined && 'type' in result
 }

@@ -12,6 +12,9 @@ import { redirect, redirectMethod } from './redirect.ts'
 //   machine, and is recorded so that the user can be warned.
 // - An asynchronous call would complete in real time, and the run could not be replayed. It fails the simulation before
 //   it has an effect.
+//
+// `redirect` and `redirectMethod` replace a Node.js function only for simulated processes. Other callers get the
+// original. The replacement is told which simulated `process` has called it.
 
 /**
  * The functions of `fs` that can change a file. Each stands for its variant with `Sync` too. `open` is not listed,

@@ -3,9 +3,12 @@ import { expect, test, vi } from 'vitest'
 import { applyProposals, applyQuestionAndResponse, startClockedNode } from '../../fixtures/leases/clocked-node.ts'
 import { noLeader } from '../../fixtures/one-node.ts'
 
-// Goal: a new leader's lessor acts only after it has "taken over" the leases with a log entry, which restarts their
-// timers. Method: one member, whose lessor runs its periodic work only at `tickAt(milliseconds)`, and so takes over at
-// the first tick of a term. `renew` and `remaining` return seconds, or undefined if it cannot respond for the lease.
+// The _lessor_ is the part of a member that renews and expires leases. A new leader's lessor may act only after it has
+// _taken over_ the leases with a log entry, which restarts their timers.
+//
+// Each test has one member, whose leader and term are set by hand in `node.replica`. Its lessor does its periodic work
+// only at `tickAt(milliseconds)`, and so takes over at the first tick of a term. `renew` and `remaining` return the
+// lease's seconds, or undefined if the lessor cannot respond for it.
 
 test('a new leader takes over the leases before it renews any', async () => {
   const node = startClockedNode()
@@ -25,6 +28,7 @@ test("pitfall G5: a new leader renews nothing while its predecessor's expiry can
   await node.grant(1n, { ttlSeconds: 5 })
 
   // The old leader's expiry is submitted, but not applied yet, when the term changes.
+  // `grantedAt` is the number of the lease's grant, which tells it from a later lease with the same ID.
   const grantedAt = node.etcd.member.store.leases.lastGrantedAt
   node.propose({ type: 'leaseExpire', id: 1n, grantedAt, term: node.replica.term })
   node.replica.term = 7
@@ -68,6 +72,7 @@ test('pitfall own: a new leader does not respond to logged requests for earlier 
   // for the lease's remaining time, as a follower would. A leader responds with another log entry.
   const indexBefore = node.replica.index
   for (let i = 0; i < 50; i++) node.lessor.ask('leaseAsk', 1n, () => {})
+  // Wait twice: once for the requests, and once for a response, if the lessor wrongly gives one.
   await applyProposals()
   await applyProposals()
   // The requests share one log entry, and no response follows it.
@@ -93,6 +98,7 @@ test('pitfall G5: a new leader gives every lease its full TTL again', async () =
   node.replica.term = 7
   await node.tickAt(6000)
 
+  // The five seconds count from the takeover at 6000.
   await node.tickAt(10_999)
   expect(node.activeLeases()).toEqual([1n])
   await node.tickAt(11_000)

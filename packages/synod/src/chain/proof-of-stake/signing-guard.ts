@@ -22,10 +22,14 @@ export type Verdict =
 export function judgeVote(vote: Span, signed: readonly Span[]): Verdict {
   if (vote.source > vote.target) return 'source-exceeds-target'
 
-  // Two votes with the same target are no offence only if they are identical.
+  // A second vote for the same target is a double vote, unless it is identical to the first.
   const sameTarget = signed.find(({ target }) => target === vote.target)
-  if (sameTarget !== undefined) return offenceOf(vote, sameTarget) === undefined ? 'same' : 'double-vote'
+  if (sameTarget !== undefined) {
+    const isIdentical = offenceOf(vote, sameTarget) === undefined
+    return isIdentical ? 'same' : 'double-vote'
+  }
 
+  // A surround goes either way: a vote from epoch 1 to 4 conflicts with one from 2 to 3, whichever was signed first.
   const conflicting = signed.find((before) => offenceOf(vote, before) === 'surround')
   if (conflicting === undefined) return 'ok'
   return vote.source < conflicting.source ? 'surrounds-previous' : 'surrounded-by-previous'

@@ -9,13 +9,14 @@ import { failureAfterTimeout, failureOf, listenOnFreePort } from '../../../test/
 
 afterEach(closeAll)
 
-describe('a failed handshake', () => {
+describe('after a failed handshake, a call counts as', () => {
   test('not sent if the server hangs up or stays silent before its SETTINGS', async () => {
     // The server resets the first connection, and never responds on the second.
     const received: Buffer[] = []
     const server = net.createServer((socket) => {
       socket.on('data', (chunk: Buffer) => received.push(chunk))
-      if (received.length === 0) socket.once('data', () => socket.resetAndDestroy())
+      const isFirstConnection = received.length === 0
+      if (isFirstConnection) socket.once('data', () => socket.resetAndDestroy())
       atEnd(() => void socket.destroy())
     })
     const port = await listenOnFreePort(server)

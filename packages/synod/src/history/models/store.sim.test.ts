@@ -10,6 +10,9 @@ import type { History, HistoryEvent, StoreOperation, StoreResult } from '../inde
 // `recordRealStore` runs random operations from concurrent clients, and returns their history. With `lostOneIn`, some
 // get no response. With `observe`, the history also has each revision's changes, as a watch would see them.
 
+// The checker searches for an order of the operations that explains all responses. `verdict.steps` counts the steps of
+// that search, and the option `steps` limits them. The bounds on them below catch a search that has become slow.
+
 /** Returns the history with one event replaced: the last one for which `replace` returns a replacement. */
 function tampered(
   history: History<StoreOperation, StoreResult>,
@@ -77,6 +80,7 @@ describe('a history of the real store is not linearizable with one wrong respons
 
     const wrong = tampered(history, (event) => {
       if (event.type !== 'ok' || event.result.type !== 'get' || event.result.kvs.length === 0) return undefined
+      // Go back far enough to miss writes that were acknowledged before the read began.
       return { ...event, result: { ...event.result, revision: event.result.revision - 20 } }
     })
 

@@ -8,11 +8,15 @@ import {
 
 // Two ways in which the model checker leaves out messages of Multi-Paxos, to save states. A _canvass_ is a server's
 // request for support before it starts a ballot, like Raft's Pre-Vote.
+//
+// Both give the protocol an environment that inherits from the real one, and overrides one way of sending: `send`,
+// which waits for the disk, or `sendAhead`, which does not.
 
 /** Returns an environment that drops heartbeats, which are accept messages without proposals. */
 export function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   const sendAhead = (to: NodeId, message: Message): void => {
-    if (message.type !== 'accept' || message.proposals.length > 0) env.sendAhead(to, message)
+    const isHeartbeat = message.type === 'accept' && message.proposals.length === 0
+    if (!isHeartbeat) env.sendAhead(to, message)
   }
   return Object.assign(Object.create(env) as MultiPaxosEnvironment, { sendAhead })
 }
@@ -23,7 +27,8 @@ export class WithoutCanvass extends MultiPaxos {
 
   constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, voters: readonly NodeId[]) {
     const send = (to: NodeId, message: Message): void => {
-      if (message.type !== 'canvass' && message.type !== 'support') env.send(to, message)
+      const isPartOfCanvass = message.type === 'canvass' || message.type === 'support'
+      if (!isPartOfCanvass) env.send(to, message)
     }
     super(Object.assign(Object.create(env) as MultiPaxosEnvironment, { send }), options)
     this.voters = voters

@@ -7,8 +7,8 @@ import { pace } from '../log-engine/store/store-workload.ts'
 const addedNodesMax = 6
 
 /**
- * A change that an administrator requests from all voters. If `few` is true, only the first voter and the faulty ones
- * are asked.
+ * A change that an administrator requests. Under PBFT, a quorum of the voters must consent to a change, so normally all
+ * voters are asked. If `few` is true, only the first voter and the faulty ones are asked.
  */
 export interface RequestedChange {
   readonly change: MembershipChange
@@ -20,7 +20,10 @@ export const pbftAdministration: Administration = {
   // Draws one change for each of the given times. `drawChange` appends the nodes that it adds to `allNodes`.
   draw: (stream, times, { nodes }) => {
     const allNodes = [...nodes]
-    return times.map((at) => drawChange(stream, at, allNodes, allNodes.length - nodes.length))
+    return times.map((at) => {
+      const addedCount = allNodes.length - nodes.length
+      return drawChange(stream, at, allNodes, addedCount)
+    })
   },
   describe: (operation) => {
     const { change, few } = operation as RequestedChange
@@ -31,22 +34,27 @@ export const pbftAdministration: Administration = {
 /**
  * Draws the addition or removal of a member. `allNodes` lists all nodes so far, of which `addedCount` were added after
  * the start. A newly added node is appended to it.
+ *
+ * In the result, the first of `nodes` that is up gets the request, and `newcomers` are the machines to start for it.
  */
 function drawChange(stream: RandomState, at: number, allNodes: NodeId[], addedCount: number): AdminOperation {
-  const few = choose(stream, 5) === 0
-  const nodes = [...allNodes]
-  const existing = present(allNodes[choose(stream, allNodes.length)], 'a cluster has nodes')
-  // The delay before a new machine starts. One in ten never does.
-  const startDelay = choose(stream, 10) === 0 ? null : choose(stream, pace)
+  const oneIn = (n: number): boolean => choose(stream, n) === 0
 
-  if (addedCount >= addedNodesMax || choose(stream, 2) === 0) {
-    const removal = { type: 'remove', id: existing }
+  const few = oneIn(5)
+  const nodes = [...allNodes]
+  const nodeToRemove = present(allNodes[choose(stream, allNodes.length)], 'a cluster has nodes')
+  // A new machine starts within one `pace`, which is a second. With null, it never starts.
+  const startDelay = oneIn(10) ? null : choose(stream, pace)
+
+  const isRemoval = addedCount >= addedNodesMax || oneIn(2)
+  if (isRemoval) {
+    const removal = { type: 'remove', id: nodeToRemove }
     return { at, nodes, type: 'remove', newcomers: [], operation: { change: removal, few } }
   }
 
   const id = `n${addedCount + 1}`
   allNodes.push(id)
-  const type = choose(stream, 4) === 0 ? 'addLearner' : 'addVoter'
+  const type = oneIn(4) ? 'addLearner' : 'addVoter'
   // `contact` is a member's metadata. This one has only its format version.
   const change = { type, id, contact: '{"v":1}' }
   return { at, nodes, type, newcomers: [{ id, after: startDelay }], operation: { change, few } }

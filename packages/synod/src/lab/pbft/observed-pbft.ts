@@ -85,7 +85,8 @@ export class ObservedPbft
 
   /**
    * Whether anything that invariants and coverage goals read has changed since the last call. Every persistent change
-   * is a record, so counting records covers those. Of the volatile state, they read only `failedViews` and `reads`.
+   * is a record, so counting records covers those. Of the state that is only in memory, they look at just two counts:
+   * that of the failed views, and that of the reads in progress.
    */
   changed(): boolean {
     this.applyDurable()
@@ -109,6 +110,7 @@ export class ObservedPbft
    */
   get unwritten(): string | undefined {
     // Memory and disk may rightly differ while records are on their way to the disk, and during a repair.
+    // `state.unwritten` has the records that the engine itself has not handed to the disk yet.
     const hasRecordsOnTheWay = !this.allDurable || this.state.unwritten.length > 0
     if (hasRecordsOnTheWay || this.state.repair !== undefined) return undefined
 
@@ -137,7 +139,10 @@ export class ObservedPbft
   }
 }
 
-/** Compares the state that a replica must never forget. */
+/**
+ * Compares the state that a replica must never forget. `changing` is set during a view change, `history` is a digest of
+ * all decided requests, and `stable` is the last checkpoint that a quorum has confirmed.
+ */
 function isSameOnDisk(a: PbftState, b: PbftState): boolean {
   return (
     a.view === b.view &&

@@ -6,7 +6,8 @@ import type { Referee } from './referee.ts'
  * Checks that a simulated node which has decided reports its decision again when it restarts, as users are promised.
  *
  * A node reports a decision without waiting for its disk. A crash may therefore lose a record on which the decision
- * rested, and the node is then excused. To tell the two cases apart, the check counts records.
+ * rested, and the node is then excused. To tell the two cases apart, the check counts records. If a node had five when
+ * it decided, it must report its decision again after any restart that finds at least five.
  */
 export class RememberedDecisions {
   private readonly check: Check
@@ -20,6 +21,7 @@ export class RememberedDecisions {
   /** Creates the referee that is told what a node does, from one start to the next crash. */
   refereeOf(id: NodeId): Referee<unknown, unknown> {
     const { check, recordsAtDecision } = this
+    // The records that the node has read from its disk at this start, and those that it has written since.
     let restoredCount = 0
     let persistedCount = 0
     let hasDecided = false
@@ -45,6 +47,7 @@ export class RememberedDecisions {
           return
         }
 
+        // Record that this run has really put the check to the test.
         check.markInForce()
         if (!hasDecided) check.fail(`${id} had decided, but did not report its decision when it restarted`)
       },

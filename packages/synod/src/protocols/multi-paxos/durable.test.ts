@@ -8,6 +8,7 @@ import { initialState } from './state.ts'
 // Goal: at startup, such a record ends the repair only if its decided slots are still readable. Method: a member with
 // an empty log loses records, and then reads a `repaired` record whose digest matches.
 
+/** The log is empty, so any slot above 0 would do. The digest skips missing slots, and cannot reveal this one. */
 const slotBeyondLog = 564
 
 test.each([

@@ -9,6 +9,8 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // A running member applies each record that it writes with `fold`. At startup, the host passes each readable record to
 // `restore`, and calls `loseRecords` for each unreadable part of the journal. `connectLogToSnapshot` comes last.
 //
+// - The log has one _slot_ for each command. The slots up to `state.compacted` have been dropped from it.
+// - `state.memberships` lists the memberships that still matter, oldest first, each with its slot (`index`).
 // - Every record carries the promised ballot and the last decided slot. A `hard` record carries nothing else.
 // - `state.claimed` is the last decided slot according to the records. `state.decided` is how far the running member
 //   has decided. It may be ahead of `claimed`, and is still 0 while the journal is being read.
@@ -18,7 +20,7 @@ import { initialState, type MultiPaxosState } from './state.ts'
 //   meanwhile. Its field `through` is the last slot in which the member may have accepted a value, and `members` lists
 //   the peers to ask. `repairing` records save the progress, and a `repaired` record ends the repair.
 
-/** A repair in which no peer has been asked yet. */
+/** A repair in which no peer has been asked yet. The fields that this file never sets track the peers' responses. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
 /** Applies a record to the state. Records older than the state occur only when replaying the journal. */
@@ -45,9 +47,11 @@ export function fold(state: MultiPaxosState, record: Durable): void {
       cutToSnapshot(state)
   }
 
-  // Believe the record's decided slot only if the log is sure to have all values up to it. There are two cases in which
-  // it may not. Under repair, values may be lost. And a checkpoint is written ahead of any records that are waiting for
-  // the disk, so some of the values that it calls decided may come after it in the journal.
+  // Believe the record's decided slot only if the log is sure to have all values up to it. There are two risks:
+  //
+  // - Under repair, values may be lost.
+  // - A checkpoint is written ahead of the records that are still waiting for the disk. It may say that slot 9 is
+  //   decided, although the record with the value of slot 9 comes after it in the journal.
   if (state.repair === undefined && record.type !== 'checkpoint')
     state.claimed = Math.max(state.claimed, record.decided)
 }
@@ -78,8 +82,8 @@ function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): v
   // `last` was the last slot of the log when the checkpoint was written.
   const { last, snapshot, memberships, repair } = checkpoint
 
-  // A log never ends before its compacted slots. If it seems to, the checkpoint describes another log than the earlier
-  // records do: the member had lost its snapshot in between, and had started over.
+  // A log never ends before its compacted slots. Suppose that earlier records have compacted it through slot 100, but
+  // the checkpoint says that it ends at 20. Then the member had lost its snapshot in between, and had begun a new log.
   if (repair !== undefined && last < state.compacted) {
     startOverAt(state, checkpoint, repair)
   }

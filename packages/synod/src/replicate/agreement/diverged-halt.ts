@@ -18,9 +18,11 @@ interface DivergedHaltParts {
 /** How long a member may put off its halt to wait for its own report, or for a vote on a command. */
 const delayMaxMs = 3000
 
+/** The advice for a member whose state differs from the one that it had itself before its restart. */
 const replayRemedy =
   'This member had another state there before it restarted: start it with the previous code and Synod release. If ' +
   'neither has changed, use `repairFromPeers`, or `backupFromDirectory` if no majority is intact'
+/** The advice for a member that was outvoted right after its start. */
 const rollbackRemedy =
   'This member has served no calls since it started, and has not saved that state: start it with the previous code. If ' +
   'the code has not changed, use `repairFromPeers`'
@@ -30,8 +32,11 @@ const rollbackRemedy =
  * restarted (`quarantine.halt`) or needs a repair first (`quarantine.haltUntilRepaired`).
  *
  * Members put checksums of their states into the log, as _reports_. From those, `Comparison` finds a `Difference`: a
- * majority has another state (`outvoted`), or no state has a majority (`split`). A `Tally` says which reports agree
- * with the checksum that this process has computed. It is undefined if the process has not computed one yet.
+ * majority has another state (`outvoted`), or no state has a majority (`split`).
+ *
+ * A `Tally` compares the reports with the checksum that this process has computed, and is undefined until there is one.
+ * It lists the voters that are `different`. Its field `logged` says whether this member's own report in the log is the
+ * `same` or `different`, and is undefined without such a report. The report may date from before a restart.
  */
 export class DivergedHalt {
   private readonly parts: DivergedHaltParts
@@ -50,13 +55,15 @@ export class DivergedHalt {
     const now = member.now()
     this.differsSince ??= now
 
-    // In a split, every member halts. The peers must first learn from a heartbeat that the last report is committed.
+    // In a split, every member must halt. But the peers see the split only once a heartbeat has told them that the last
+    // report is committed, so keep running for one more election timeout. That is pointless if they run a release that
+    // does not respond to comparisons.
     const stopsAll = type === 'split' && peersRespondToCompare(this.parts)
     if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
 
     const awaitsOwnReport = tally !== undefined && this.owesReport(tally)
-    // The members may also be voting on a command at which `apply` has thrown. If that command is the cause of the
-    // difference, the verdict identifies it, and a restart is enough to repair the state.
+    // The members may also be voting on whether to reject a command for which the user's `apply` has thrown. If that
+    // command is the cause of the difference, the verdict identifies it, and a restart is enough to repair the state.
     return (awaitsOwnReport || guard.awaitsVerdict) && now < this.differsSince + delayMaxMs
   }
 
@@ -66,7 +73,12 @@ export class DivergedHalt {
    */
   private owesReport({ logged, different, voters }: Tally): boolean {
     const isOutvotedBeforeReporting = logged === undefined && 2 * different.length > voters
-    return isOutvotedBeforeReporting && this.parts.quarantine.doubt !== 'repairing' && peersRespondToCompare(this.parts)
+    return isOutvotedBeforeReporting && !this.isUnderRepair && peersRespondToCompare(this.parts)
+  }
+
+  /** Whether this member's state is already being repaired from its peers. */
+  private get isUnderRepair(): boolean {
+    return this.parts.quarantine.doubt === 'repairing'
   }
 
   /**
@@ -92,11 +104,14 @@ export class DivergedHalt {
     const message = differenceMessage(difference) + hints.text()
 
     const hasChangedInRestart = tally?.logged === 'different'
-    const hasNeverServed = isUnproven && difference.type === 'outvoted' && quarantine.doubt !== 'repairing'
+    const hasNeverServed = isUnproven && difference.type === 'outvoted' && !this.isUnderRepair
     const mayBeDueToNewCode = hasChangedInRestart || hasNeverServed
-    if (machine.hasSaved || !mayBeDueToNewCode) return quarantine.haltUntilRepaired({ code: 'diverged', message })
+    const mayBeOnDisk = machine.hasSaved
+    const isRestartEnough = mayBeDueToNewCode && !mayBeOnDisk
+    if (!isRestartEnough) return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
-    // If the member has merely never served, its logged report may describe the wrong state. The next start ignores it.
+    // With only the second sign, the member's logged report may come from this run, and so describe the wrong state.
+    // The next start must ignore that report, or the correct state would seem to have changed in the restart.
     if (!hasChangedInRestart) guard.discardReports(member.applied)
     // After its restart, the member serves no calls until a majority confirms its state.
     quarantine.suspect()

@@ -1,6 +1,6 @@
 import type { Channel, Milliseconds } from '../../core/index.ts'
 
-/** Timeouts and buffer sizes of the transport. */
+/** Timeouts and buffer sizes of the transport, which carries the messages between members over TCP. */
 export interface TransportLimits {
   /** How long a TCP connection attempt may take before it is retried. */
   readonly connectTimeout: Milliseconds
@@ -27,7 +27,10 @@ export interface TransportLimits {
    * Maximum number of bytes that one connection may deliver per event loop iteration, so that it cannot starve others.
    */
   readonly turnBytesMax: number
-  /** How many bytes may be queued for one peer on each channel; a frame beyond it is dropped. */
+  /**
+   * How many bytes may be queued for one peer on each channel. Further frames are dropped. Votes and heartbeats use the
+   * channel `urgent`, log entries use `bulk`, and snapshots have their own.
+   */
   readonly queueBytesMax: Readonly<Record<Channel, number>>
 }
 

@@ -6,6 +6,7 @@ import type { SimulatedNode } from '../simulated-node.ts'
 
 // Admin operations are an administrator's requests during a simulated run, such as membership changes. Plans and the
 // names of random streams call them "errands". `draws.for(purpose)` returns a separate random stream for each purpose.
+// The prefix "swarm" refers to swarm testing, in which each run has its own mix of operations and faults.
 
 /** A node that an administrator adds, and when it is started. */
 export interface AddedNode {
@@ -47,7 +48,7 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   const meanInterval = pace * between(mix, 2, 15)
   const stream = draws.for('swarm: times of errands')
   const times: Milliseconds[] = []
-  // A third of the operations follow the previous one almost immediately.
+  // A third of the operations follow the previous one almost immediately, so that it may still be in progress.
   const pause = (): Milliseconds => {
     const isImmediate = chance(stream, 1 / 3)
     if (!isImmediate) return exponential(stream) * meanInterval

@@ -20,6 +20,7 @@ export class VirtualChecksum {
   private readonly db: DatabaseSync
   /** The session of each watched shadow table, by the table's name. */
   private readonly sessions = new Map<string, Session>()
+  /** One function for each compared shadow table. It computes what that table's recorded changes add to the sum. */
   private summands: Summand[] = []
   private sumAtSessionStart = 0
   /** A rollback returns to this sum. It differs from `sumAtSessionStart` only after a migration in the transaction. */
@@ -55,6 +56,7 @@ export class VirtualChecksum {
     }
   }
 
+  /** Returns the current checksum. `>>> 0` keeps it within 32 bits. */
   private sum(): number {
     const changesOf: ChangesOf = (table) => this.changesOf(table)
     return this.summands.reduce((sum, summand) => (sum + summand(changesOf)) >>> 0, this.sumAtSessionStart)
@@ -63,12 +65,13 @@ export class VirtualChecksum {
   /** Starts recording the tables of the current schema. */
   watch(): void {
     const shadows = shadowsAmong(tablesOf(this.db))
-    // The shadow table of an R*Tree has the kind `node`. All others belong to full-text indexes.
+    // The kind `node` is the table with an R*Tree's nodes. All other kinds belong to full-text indexes.
     this.summands = shadows.map((shadow) =>
       shadow.kind === 'node' ? treeSummand(this.db, shadow) : textSummand(shadow),
     )
 
-    // An R*Tree also needs its `_rowid` table: see `treeSummand`.
+    // An R*Tree keeps its additional columns in a second table, which must be recorded too. For the virtual table
+    // (`owner`) named places, the two are places_node and places_rowid.
     const tables = shadows.flatMap(({ name, owner, kind }) => (kind === 'node' ? [name, `${owner}_rowid`] : name))
     this.restartSessions(tables)
   }

@@ -61,10 +61,12 @@ test('a snapshot skips obsolete changes in steps, and its pieces do not depend o
 
   const pieceLengths = (): number[] => snapshotOf(store).map(({ length }) => length)
   const withObsolete = pieceLengths()
+  // Free the obsolete changes, so that the second snapshot has nothing to skip.
   reclaimAll(store, { pagesPerStep: 9 })
   const withoutObsolete = pieceLengths()
 
-  // Each step that only skips changes yields an empty piece.
+  // The compaction has made all puts but the last obsolete. A step handles at most 32,768 changes, so three steps do
+  // nothing but skip them. Each of those returns an empty piece.
   expect(withObsolete.filter((length) => length === 0)).toHaveLength(3)
   expect(withObsolete.filter((length) => length > 0)).toEqual(withoutObsolete)
 })
@@ -85,7 +87,8 @@ test('borrowed pieces have the same bytes, and reuse one buffer', () => {
   source.close()
 
   expect(Buffer.concat(copies).equals(snapshotBytes(store))).toBe(true)
-  expect(copies).toHaveLength(10)
-  // The header has a buffer of its own.
+  // The first piece is the header. The puts take a little over 2 MiB, which makes nine pieces of up to 256 KiB.
+  expect(copies).toHaveLength(1 + 9)
+  // Those nine share one buffer, and the header has its own.
   expect(buffers.size).toBe(2)
 })

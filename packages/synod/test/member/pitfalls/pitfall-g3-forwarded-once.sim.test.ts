@@ -11,7 +11,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 test('an operation submitted on a follower is applied once, whichever member leads afterwards', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
-  cluster.puts(1, 12, () => cluster.followers()[0] ?? 'b')
+  const atFollower = (): string => cluster.followers()[0] ?? 'b'
+  cluster.puts(1, 12, atFollower)
   // Wait until the members have published their metadata, so that it adds no entries later.
   cluster.run(2_000)
   const { lastIndex, term } = cluster.present('a').status

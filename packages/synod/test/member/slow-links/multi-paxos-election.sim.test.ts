@@ -6,21 +6,27 @@ import { ignoreOutcome } from '../../fixtures/member/tally-cluster.ts'
 // A Multi-Paxos candidate must collect the undecided values from a quorum, each of which sends them in a _report_. The
 // election succeeds even if a report takes several election timeouts to arrive.
 //
-// Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
-// returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `run(ms, until)`
-// returns whether `until` became true in that time. `onFrame` sees each message between members, and drops it by
-// returning false.
+// Times are simulated, in milliseconds, and the election timeout is one second. `present(id)` returns a running member.
+// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
+// drops it by returning false.
+
+/** On the tests' links of 1 Mbit/s, a value of this size takes three seconds to send. */
+const valueBytes = 375_000
 
 describe('a Multi-Paxos leader dies with an undecided value that takes three election timeouts to report', () => {
+  // All other messages are much smaller.
   const carriesTheValue = (frame: Uint8Array): boolean => frame.length >= 1000
 
-  /** Kills the leader once a large value has reached all followers except `missedBy`. */
+  /** Starts `size` members, and kills the leader a once a large value has reached all followers except `missedBy`. */
   function killLeaderWithValueInFlight({ size, missedBy }: { size: number; missedBy?: NodeId }) {
     const { cluster, timeWrites } = startLedByA('multi-paxos', { links: { roundTrip: 300, megabits: 1 }, size })
     const { term } = cluster.present('a').status
 
-    cluster.onFrame = (from, to, frame) => from !== 'a' || to !== missedBy || !carriesTheValue(frame)
-    cluster.act('a', () => cluster.present('a').submit(new Uint8Array(375_000), ignoreOutcome))
+    cluster.onFrame = (from, to, frame) => {
+      const isDropped = from === 'a' && to === missedBy && carriesTheValue(frame)
+      return !isDropped
+    }
+    cluster.act('a', () => cluster.present('a').submit(new Uint8Array(valueBytes), ignoreOutcome))
 
     // The value takes three seconds to send, and half a round trip to arrive. No response has reached the leader yet.
     cluster.run(3200)
@@ -35,8 +41,10 @@ describe('a Multi-Paxos leader dies with an undecided value that takes three ele
     const { cluster, timeWrites, term } = killLeaderWithValueInFlight({ size, missedBy })
 
     cluster.run(2000)
+    // A small write at c succeeds. If it failed, its latency would be Infinity.
     const latencies = timeWrites(['c'], { bytes: 10 })
     expect(latencies).not.toContain(Infinity)
+    // Each ballot has a term of its own, so there was only one.
     expect(cluster.present('c').status.term).toBe(term + 1)
   })
 
@@ -44,7 +52,10 @@ describe('a Multi-Paxos leader dies with an undecided value that takes three ele
     const { cluster } = killLeaderWithValueInFlight({ size: 3 })
 
     // The large reports of the value never reach b, so b cannot complete its ballot.
-    cluster.onFrame = (_from, to, frame) => to !== 'b' || !carriesTheValue(frame)
+    cluster.onFrame = (_from, to, frame) => {
+      const isDropped = to === 'b' && carriesTheValue(frame)
+      return !isDropped
+    }
     expect(cluster.run(30_000, () => cluster.present('c').status.leading)).toBe(true)
   })
 })

@@ -31,7 +31,10 @@ interface NodeServer extends Server {
 /** The process that last listened with each server. A server at module level outlives its processes. */
 const lastProcesses = new WeakMap<Server, Process>()
 
-/** A simulated listening socket. It is open as long as it is among the `handles` of its process. */
+/**
+ * A simulated listening socket. It is open as long as it is among the `handles` of its process, which are the process's
+ * open resources. The base class provides Node.js's `ref` and `unref`.
+ */
 export class Listener extends ReferencedObject implements Handle {
   readonly address: string
   readonly port: number
@@ -69,6 +72,7 @@ export class Listener extends ReferencedObject implements Handle {
     // A socket starts out with its machine's network address, but a loopback connection uses loopback at both ends.
     if (isLoopback(address)) client.localAddress = address
 
+    // Connect the two ends with each other. Each is also told which machine has opened the connection.
     const opener = client.process.host
     socket.join(client, opener)
     client.join(socket, opener)

@@ -5,9 +5,11 @@ import { run, temporaryFolder, type Ended } from '../../../../test/fixtures/proc
 import { plotSvg } from './figures-plot.ts'
 import { Figures } from './figures.ts'
 
-// Goal: the measurements of the runs of `synod simulate` are combined, printed and drawn. Method: given samples, and
-// the command with failure detectors. A series is what was measured, such as a detector named "φ 12", and a quantity is
-// what was measured about it.
+// `synod simulate` combines the measurements of its runs in `Figures`, prints them, and draws them. The first tests
+// use fixed samples, and the last two run the command.
+//
+// A _series_ is one of the things that are compared, such as the failure detector named "φ 12". It is a row in the
+// table, and a point in the plot. A _quantity_, such as the detection time, is a column, and an axis of the plot.
 
 // Two runs, each of which measures two quantities of two series.
 const figures = new Figures()

@@ -3,9 +3,10 @@ import type { StoreOperation } from '../../../history/index.ts'
 import type { Answer, SimulatedNode, World } from '../../../simulator/index.ts'
 import { pace } from '../store/store-workload.ts'
 
-/** Submits a client's operation at a member. */
+/** Submits a client's operation at a member, and calls `answer` with its outcome. */
 export type Submit = (id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void) => void
 
+/** The pause after a failed probe, in milliseconds. `pace` is the time scale of a run, which is one second. */
 const retryDelay = pace / 4
 
 /** A "probe" is one write, with which the liveness check of a simulated store tests whether a member serves clients. */

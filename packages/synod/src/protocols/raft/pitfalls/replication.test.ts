@@ -21,6 +21,7 @@ describe('pitfall B3: only a conflict truncates the log', () => {
     world.raft('b').receive(first, 'a')
     world.raft('b').receive({ ...append, prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1 }, { term: 1 }] }, 'a')
 
+    // b has three entries now. The first append arrives again, and then a heartbeat from when the log was still empty.
     world.raft('b').receive(first, 'a')
     world.raft('b').receive({ ...append, prevLogIndex: 0, prevLogTerm: 0, entries: [] }, 'a')
     world.deliver()
@@ -72,6 +73,7 @@ describe('pitfall B12: lost appends', () => {
 
     world.run(500)
 
+    // The no-op and the five commands are committed.
     for (const id of ['a', 'b', 'c']) expect(world.state(id).commitIndex).toBe(6)
   })
 
@@ -111,6 +113,7 @@ describe('pitfall B12: lost appends', () => {
   test('a later acknowledgement replaces lost ones, and no entry is sent again', () => {
     const world = new World({ members: ['a', 'b', 'c'], raft: { maxInflightMessages: 4 } })
     world.elect('a')
+    // The followers get four appends, as many as may be in flight, but their acknowledgements are lost.
     world.cut.add('b>a').add('c>a')
     for (let i = 1; i <= 4; i++) world.propose('a', i)
     world.deliver()
