@@ -10,11 +10,15 @@ import type { Ledger } from './machine.ts'
 const firstPort = Number(process.argv[2] ?? 7001)
 if (!Number.isInteger(firstPort) || firstPort < 1) throw new Error('usage: node main.ts [FIRST_PORT]')
 
+// `agreement` is what all parties know about the cluster, such as the members' addresses and public keys.
 const { agreement, ownerKeyOf, attemptThefts } = await startCluster(firstPort)
 console.log('Alice, Bob, Carol and Mallory each run a member, and each have 100. Mallory lies.')
 
 const timeout = 60_000
 
+/**
+ * A signing client signs its calls with its owner's key, and believes only responses that enough members have signed.
+ */
 function clientOf(name: Name): MachineClient<Ledger> {
   const signing = { key: ownerKeyOf(name), publicKeys: agreement.memberKeys }
   return connect<Ledger>(Object.values(agreement.clientAddresses), { signing, timeout })
@@ -35,7 +39,8 @@ console.log(`  Bob pays Carol 25 as his own invoice-1: ${await bob.commands.tran
 console.log("\nMallory tries to take Alice's money.")
 let attempts = await attemptThefts()
 while (attempts === 'waiting') {
-  // On a busy machine, the payment may have been made before Alice's client reached Mallory.
+  // Mallory's thefts need a copy of Alice's signed payment, and she has not seen one yet. On a busy machine, it may
+  // have been made before Alice's client reached her. So Alice sends it again.
   await alice.commands.transfer(payment)
   attempts = await attemptThefts()
 }

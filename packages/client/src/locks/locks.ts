@@ -127,8 +127,10 @@ export class Locks {
    */
   private async waitInQueue(claim: Claim, retryAtStart: boolean): Promise<Held | undefined> {
     let mayRetry = retryAtStart
-    // The table's last two rows both throw `LeaseLost`. Only in the last one does the error come from `takeTurn`.
-    const tryForLock: typeof takeTurn = async (cluster, lease, options) => {
+
+    // `attempt` throws the same `LeaseLost` whether the lease expires before it is used or in the queue. To tell these
+    // cases apart, this wrapper watches `takeTurn`: if the error comes from there, the client has lost its place.
+    const takeTurnAndNoteLostPlace: typeof takeTurn = async (cluster, lease, options) => {
       try {
         return await takeTurn(cluster, lease, options)
       } catch (error) {
@@ -139,10 +141,11 @@ export class Locks {
 
     while (!claim.stop.aborted) {
       try {
-        return await this.attempt(claim, tryForLock)
+        return await this.attempt(claim, takeTurnAndNoteLostPlace)
       } catch (error) {
         const isRetriable = error instanceof LeaseLost || isOutage(error)
-        if (!mayRetry || this.leases.isClosed || !isRetriable) throw error
+        const retries = isRetriable && mayRetry && !this.leases.isClosed
+        if (!retries) throw error
         if (isOutage(error)) await pause(claim.stop)
       }
     }

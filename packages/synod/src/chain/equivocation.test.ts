@@ -19,6 +19,7 @@ const blocks = signedBlocks<object>({ write: () => undefined, read: () => ({}), 
 const chain = '0a'.repeat(32)
 const otherChain = '0b'.repeat(32)
 const firstParent = '0c'.repeat(32)
+/** Two blocks for one slot are made different by giving them different parents. */
 const secondParent = '0b'.repeat(32)
 
 /** An empty block that producer a has signed for this chain. */

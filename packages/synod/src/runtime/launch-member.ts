@@ -69,7 +69,8 @@ export interface LaunchedMember<Assembled> extends RunningMember {
 export async function launchMember<Assembled extends WithMember>(
   options: LaunchOptions<Assembled>,
 ): Promise<LaunchedMember<Assembled>> {
-  // The identity and the member are created inside the callback `open`. This promise carries them out of it.
+  // `startMember` returns neither the identity nor what `assemble` has built. So `openMember`, which creates both,
+  // resolves this promise with them. That has happened by the time `startMember` returns.
   const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const halted = withResolvers<'halted'>()
 
@@ -121,14 +122,18 @@ async function openMember<Assembled extends WithMember>(
   const identity = await options.identify(ports)
   const keys = options.keys(identity)
 
-  // A contact is the text in which a member publishes its addresses and its key. A member that has just joined has no
-  // membership yet, so it also uses the contacts that it was given when it joined (`introducers`).
-  // `member` is declared below. It exists by the time the first signature is verified.
+  // To verify the signature of a member that was added later, we need its _contact_: the text in which it publishes its
+  // addresses and its key. The contacts are part of the membership. A member that has just joined has no membership
+  // yet, so it also uses the contacts that it was given when it joined (`introducers`).
+  //
+  // This is a cycle: building the member needs the verifier, and the verifier needs the member's contacts. So
+  // `contacts` is a function, which is first called after `member` has been assigned below.
   const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
 
   // The random ID is used only if the directory is new.
   const diskId = randomBytes(16).toString('hex')
   const settings = { ...identity, diskId, ...memberTimeouts(options.electionTimeout) }
+  // Undefined if the engine does not sign its messages.
   const cryptography = keys && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }
 
   const assembled = await options.assemble({ ports, settings, ...cryptography }, enter)

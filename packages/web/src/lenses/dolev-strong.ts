@@ -25,12 +25,18 @@ const roundsLens: RoundsLens<DolevStrongState, Message> = {
   rule: 'A member decides the only value that it has accepted. With none or two, the sender is faulty, and it decides the default.',
 }
 
+/** Simulates and records a run. `lockStepRecorder` serves all protocols that relay a value in synchronous rounds. */
 export const record: Record = lockStepRecorder(dolevStrongSubject, roundsLens)
 
 export { explorableDolevStrong as model }
 
+/** How the page would show a model that it knows nothing about. */
 const generic = genericModelLens(title)
 
+/**
+ * Shows a path of the model checker. The picture needs rounds and messages, which the model's states lack. So
+ * `stepInterpreter` reads them from the description of each step, and `modelLook` then derives each member's look.
+ */
 export const explored: ExploredLens = {
   ...generic,
   lens: { ...generic.lens, picture: 'rounds', look: modelLook },

@@ -31,13 +31,16 @@ export function App({ session, isStarting }: { readonly session: Session; readon
 
   useLayoutEffect(() => listenForShortcuts(session, change), [session])
 
+  // `seek` is set while a run is being simulated, which has a progress bar. Any other wait shows only "Loading…".
+  const isLoadingWithoutProgress = session.isLoading && session.seek === undefined
+
   return (
     <>
       <TopBar session={session} redraw={redraw} />
       {reading !== undefined && <LessonPage reading={reading} change={change} />}
       {player !== undefined && <LazyFreePlay session={session} player={player} change={change} />}
       {reading === undefined && player === undefined && !isStarting && <FrontPage />}
-      {session.isLoading && session.seek === undefined ? <Loading /> : <Progress seek={session.seek} />}
+      {isLoadingWithoutProgress ? <Loading /> : <Progress seek={session.seek} />}
       {session.isHelpOpen && <Help close={() => change(() => void (session.isHelpOpen = false))} />}
     </>
   )

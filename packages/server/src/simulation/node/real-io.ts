@@ -14,15 +14,17 @@ export class RealIo extends Error {
 
   constructor(what: string, remedy: string = 'Do it before simulateCluster, or replace it with a fake') {
     const { stackTraceLimit } = Error
-    // The program's own frame lies below many of Node.js, and the default limit of 10 would cut it off.
+    // Many frames of Node.js come before the program's own frame, so the default limit of 10 would cut that off.
     Error.stackTraceLimit = 30
     super(`real I/O in a simulation: ${what}. ${remedy}.`)
     Error.stackTraceLimit = stackTraceLimit
 
     const frames = (this.stack ?? '').split('\n').filter((line) => line.startsWith('    at '))
-    // A gRPC client is often caught at its DNS query first. Fixing that would not help, because it also needs HTTP/2.
+    // A gRPC client's first real I/O is often a DNS query. Faking that would not help, because the client also needs
+    // HTTP/2. So it gets a message of its own.
     if (frames.some((line) => /@grpc[/\\]grpc-js/.test(line))) this.message = grpcMessage
 
+    // Skip the frames of Node.js, those without a file, and those of the simulation's own folders `node` and `os`.
     const internalFrame = /node:|<anonymous>\)|[/\\]simulation[/\\](?:node|os)[/\\]/
     const caller = frames.find((line) => !internalFrame.test(line))
     if (caller !== undefined) this.message += `\n${caller}`

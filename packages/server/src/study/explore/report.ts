@@ -50,7 +50,8 @@ export function printReport(result: SearchResult, protocolFile?: string): void {
 
   const reached = report.findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
   // `leftOut` lists the behavior that the model and its bounds exclude, even from a complete search.
-  const omitted = [...(report.complete ? [] : [unexploredStatesText(report)]), ...space.leftOut()]
+  const unexploredStates = report.complete ? [] : [unexploredStatesText(report)]
+  const omitted = [...unexploredStates, ...space.leftOut()]
   printList('Reached', reached.map(goalText))
   printList('Never reached', unreachedGoals(space, report).map(goalText))
   printList('Not explored', omitted.map(readable))
@@ -136,6 +137,7 @@ export function reportJson({
   artefact,
   walked,
 }: SearchResult): object {
+  // `states` counts distinct states, `generated` includes duplicates, and `ends` counts those without a successor.
   const { states, generated, depth, ends, complete, outOfMemory, pending } = report
   const findings = report.findings.map(({ property, kind, text, start, path }) => ({
     property,

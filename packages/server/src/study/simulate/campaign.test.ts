@@ -8,6 +8,8 @@ import { ThreadDied } from '../../simulation/task-thread.ts'
 
 // A campaign of `synod simulate` hands seeds to threads, and adds up their runs in a `Coverage`. Its result is the
 // lowest seed that fails, whichever thread is faster, and no seed before it is left out.
+//
+// No simulation runs here. `hourLongRun` makes up a seed's result, which covers one simulated hour.
 
 /** Fake threads that hold back some seeds, and complete all others at once. */
 class FakeThreads {
@@ -39,6 +41,7 @@ class FakeThreads {
 }
 
 const nineSeeds = { first: 1, seeds: 9, hours: undefined }
+/** No test asks the threads for a run's timeline, or depends on the time that `Coverage` measures. */
 const withTimeline = false
 const stoppedClock = (): number => 0
 

@@ -3,13 +3,15 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { findProtocol } from './protocols.ts'
 import { shrinkRun } from './serve.ts'
 
-// Shrinking removes events from a failing run of `synod simulate`. Its limit, `eventsMax`, counts simulated events and
-// not real time. The last argument of `shrinkRun` is called for each such event.
+// A _plan_ describes one run of `synod simulate`, with its faults. Shrinking looks for a smaller plan that violates the
+// same invariant. Its limit, `eventsMax`, counts simulated events and not real time. The last argument of `shrinkRun`
+// is called for each such event.
 
 test('shrinking stops at the same plan, however slow the machine is', async () => {
   // The example has a bug, which seed 1 finds.
   const protocol = await findProtocol(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
-  const plan = protocol.draw(1, {})
+  const seed = 1
+  const plan = protocol.draw(seed, {})
   const invariant = protocol.run(plan).violation?.invariant ?? ''
   const task = {
     type: 'shrink',
@@ -27,6 +29,7 @@ test('shrinking stops at the same plan, however slow the machine is', async () =
   onTestFinished(() => void vi.useRealTimers())
   const onSlowMachine = shrinkRun(protocol, task, () => void vi.advanceTimersByTime(60_000))
 
+  // The limit was reached, so it has decided where shrinking stopped.
   expect(onFastMachine?.stoppedEarly).toBe(true)
   expect(onSlowMachine).toEqual(onFastMachine)
 })

@@ -1,12 +1,15 @@
 import { expect, test, vi } from 'vitest'
 import { applyProposals, startLinkedNode } from '../../fixtures/leases/linked-node.ts'
 
-// A lease query is a peer message with which a follower asks the leader to renew a lease, or for its remaining time,
-// without a log entry. Its `followsRead` says that the sender has made a linearizable read before it.
+// A lease query is a peer message with which a follower asks the leader about a lease, without a log entry. With
+// `renews`, it renews the lease. Otherwise it only asks for the remaining time.
 //
 // Goal: the leader responds to a query only if any later leader would honor the response. Method: a leader that has
-// lease 1 with a TTL of 60 seconds. `query` returns its immediate response in seconds, or undefined if it declines.
-// `link.recorder` serves the renewals that must be written to the log first.
+// lease 1 with a TTL of 60 seconds. A query can reach it in two ways:
+//
+// - `node.query` returns the immediate response in seconds, or undefined if the leader declines.
+// - `node.link.recorder` writes a renewal to the log first, and passes the response to a callback. It returns false if
+//   the leader declines.
 
 test('a leader declines queries until its takeover is applied', async () => {
   const node = await startLinkedNode()
@@ -19,6 +22,8 @@ test('a leader declines queries until its takeover is applied', async () => {
   expect(node.query({ renews: false })).toBe(60)
 })
 
+// `followsRead` says that the sender has made a linearizable read, and then checked the client's permissions. A sender
+// that has skipped the read may not even know yet that authentication is enabled.
 test('with authentication, a query must follow a read', async () => {
   const node = await startLinkedNode()
   // Take over the leases.
@@ -36,8 +41,8 @@ test('with authentication, a query must follow a read', async () => {
 
 test('pitfall G5: a renewal that must be recorded gets its response once it is', async () => {
   const node = await startLinkedNode()
-  // Once the store is upgraded, the leader regularly logs how much time has passed. A later leader would take the lease
-  // for idle during that time, so a renewal after these ticks must be logged too.
+  // Once the store is upgraded to this release's rules, the leader regularly logs how much time has passed. A later
+  // leader subtracts that time from the lease. So a renewal after these ticks must be logged too, or it would be lost.
   await node.apply({ type: 'upgrade' })
   for (const time of [0, 5000, 10_000]) {
     node.now = time

@@ -29,7 +29,10 @@ export interface DelegatedProofOfStakeSettings extends LiarSettings {
   readonly stakes?: readonly number[]
   /** The number of initial producers, which are the first nodes. Default: 4. */
   readonly seated?: number
-  /** If true, every vote names a producer for each seat, so that no election makes the schedule smaller. */
+  /**
+   * A _slate_ is the list of producers that one vote names. If this is true, every slate has a producer for each seat,
+   * so that no election makes the schedule smaller.
+   */
   readonly fullSlates?: boolean
 }
 
@@ -55,7 +58,8 @@ export const delegatedProofOfStakeSubject: Subject<
     blocksFollowTheRules(options),
     ...conductChecks(liars),
   ],
-  // What at least some runs should reach.
+  // What at least some runs should reach: a node switches to another branch, a block has a payment, a block has
+  // evidence that a producer signed two blocks for one slot, and the coverage goals of elections.
   situations: [reorganization, paymentInBlock, punishedBlocks, ...electionSituations],
   // How many nodes must be running for the chain to make progress.
   quorum: (nodes, settings) => nodes - crashesTolerated(settings),
@@ -88,6 +92,7 @@ export function producerOptions(settings: Json, nodes: readonly NodeId[]): Deleg
 }
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
+  // `pick` draws one item of a list, so an item that is listed several times is more likely.
   // Most runs have nodes without a seat, so that elections have a choice.
   const drawnSeats = pick(stream, [1, 2, 3, 4, 4, 4, 4, 5, 7])
   // The size of the first schedule.
@@ -100,7 +105,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // The protocol's own options. Some runs have a spare seat, and some have limits so small that they are reached.
   const delegatedProofOfStake = {
     producers: seated + pick(stream, [0, 0, 0, 1]),
+    // The number of blocks after which a producer can spend its reward.
     maturity: pick(stream, [0, 3, 100]),
+    // The limits on the payments in a block, on the blocks that wait for their parent, and on the pending payments.
     paymentsMax: pick(stream, [1, 5, 1000]),
     orphansMax: pick(stream, [1, 100]),
     poolMax: pick(stream, [3, 10_000]),

@@ -13,6 +13,10 @@ import { nodeAt, offerDeliveries, offerSending, type NodeState, type Progress, t
 //
 // 1. All honest nodes send, in a single step. The traitors read everything that is sent.
 // 2. The honest nodes receive, one node per step. A node gets its honest messages, and whatever the traitors add.
+//
+// A state of the model has two parts. `processes` has each node's state, or null for a traitor. `shared` has the
+// `round`, and in `turn` the index of the node that receives next, which is undefined before step 1. The type `Memory`
+// is the traitors' record of the honest messages that they have read.
 
 /** Builds the model, which combines the algorithm's production code with every possible behavior of the traitors. */
 export function lockStepModel<State, Message, Memory>(
@@ -27,7 +31,7 @@ export function lockStepModel<State, Message, Memory>(
   return {
     initial: initialStates(spec, algorithms),
     names: nodes,
-    // The model checker calls this for each state, to learn which steps are possible there.
+    // The model checker calls this for each state. Each step that is possible there is offered by a call to `take`.
     actions(state, take) {
       const { round, turn } = state.shared
       if (round > rounds) return
@@ -36,7 +40,7 @@ export function lockStepModel<State, Message, Memory>(
       else offerDeliveries(setup, state, turn, take)
     },
     properties: [
-      // The algorithm's properties are checked only after the last round.
+      // The algorithm's properties are checked only after the last round. `broken` describes a violation, if any.
       ...properties.map(({ name, broken }) => ({
         kind: 'always' as const,
         name,
@@ -74,7 +78,10 @@ function initialStates<State, Message, Memory>(
         if (traitors.includes(id)) return null
         return algorithm.initial(id === sender ? input : undefined)
       })
-      const shared = { round: 1, turn: undefined, sent: [], late: 0, memory: remember(undefined, []) }
+      // No message has been sent or has missed its round (`late`) yet, and the traitors have read nothing.
+      const emptyMemory = remember(undefined, [])
+      const shared = { round: 1, turn: undefined, sent: [], late: 0, memory: emptyMemory }
+      // `messages` is the model checker's own network, which this model does not use.
       return { processes, shared, messages: [] }
     })
   })

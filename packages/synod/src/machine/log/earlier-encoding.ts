@@ -30,7 +30,10 @@ import { commandParts, partsOf, readClient, readDigest, readKey, readTime, write
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOf } from './plain-encoding.ts'
 
-/** The first byte of an operation. A timed command has a time. An identified one has an idempotency key or a client. */
+/**
+ * The first byte of an operation. A timed command has a time, and an identified one has an idempotency key or a client.
+ * A digest is a checksum of a member's state.
+ */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
 /**
@@ -77,6 +80,7 @@ export function writeEarlier(operation: Operation, out: Writer): boolean {
     case 'raise':
       writeRaise(operation.level, out)
       return true
+    // The inputs, and all kinds of notes.
     case 'inputs':
     case 'clock':
     case 'compare':
@@ -120,6 +124,7 @@ function writeCommand(command: CommandOperation, text: string, out: Writer): voi
   else if (parts === commandParts.time) out.u8(kinds.timedCommand)
   else out.u8(kinds.command)
 
+  // `session` and `sequence` identify the command. Its proposer no longer waits for any sequence number below `lowest`.
   out.u53(command.session)
   out.u53(command.sequence)
   out.u53(command.lowest)

@@ -39,10 +39,15 @@ export interface VotesNote {
   readonly applied: readonly number[]
 }
 
-/** Adds further checksums to the origin's digest with this `index` and `sum`, if that digest has no `details`. */
+/**
+ * Carries further checksums for a digest that the origin has reported. It is needed only while the cluster uses the
+ * older format of digests, which has no place for them.
+ */
 export interface ContentNote {
   readonly type: 'content'
+  /** The log index at which the digest was taken. Together with `sum`, it identifies the digest. */
   readonly index: Index
+  /** The digest's main checksum. */
   readonly sum: number
   /** A checksum that does not depend on the snapshot's format. It is null if the state has none. */
   readonly content: number | null

@@ -34,7 +34,9 @@ export interface Encoding<Op> {
   read(input: Reader): Op
 }
 
+/** This table defines only the bytes. `read` must take the fields in the same order in which `write` puts them. */
 const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<Operation, { type: Type }>> } = {
+  // A member opens a session for its commands. `opening` counts the member's starts.
   open: {
     kind: 1,
     needs: undefined,
@@ -44,6 +46,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'open', member: input.text(), opening: input.u53() }),
   },
+  // The leader has performed the side effect with this ID.
   performed: {
     kind: 3,
     needs: undefined,
@@ -61,6 +64,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'upgrade', version: input.u53(), time: input.u53(), kind: input.text() }),
   },
+  // Runs the earliest timer. `isAmongDialects` says that the members' libraries, such as SQLite, behave differently.
   fire: {
     kind: 8,
     needs: 'timersAndEvents',
@@ -71,6 +75,8 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     read: (input) => ({ type: 'fire', time: input.u53(), isAmongDialects: input.flag() }),
   },
   command: { kind: 9, needs: 'plainEncoding', write: writeCommand, read: readCommand },
+  // The time and the random seed for an entry's commands. `lineage` names the history since the last restore or
+  // recovery.
   inputs: {
     kind: 10,
     needs: 'plainEncoding',
@@ -85,6 +91,8 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       return input.flag() ? { ...inputs, lineage: input.text() } : inputs
     },
   },
+  // The next three are messages between members: about their wall clocks, about comparing their states, and about
+  // whether a command that has thrown counts as rejected.
   clock: {
     kind: 11,
     needs: 'plainEncoding',
@@ -119,12 +127,14 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       applied: readNumbers(input),
     }),
   },
+  // A checksum of one member's state.
   digest: {
     kind: 14,
     needs: 'plainEncoding',
     write: (out, { digest }) => writeDetailedDigest(out, digest),
     read: (input) => ({ type: 'digest', digest: readDetailedDigest(input) }),
   },
+  // Raises the cluster level.
   raise: {
     kind: 15,
     needs: 'plainEncoding',
@@ -179,6 +189,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'retainKeys', retention: input.u53(), time: input.u53() }),
   },
+  // The next three are used if only the leader runs commands, and logs what they did (`execution: 'leader'`).
   run: { kind: 22, needs: 'runs', write: writeRun, read: readRun },
   repeat: {
     kind: 23,
@@ -195,6 +206,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'attemptTimers', executor: input.u53(), names: readTexts(input) }),
   },
+  // The last two hold a batch of calls from a PBFT client.
   signedCommands: {
     kind: 25,
     needs: 'signedBatches',

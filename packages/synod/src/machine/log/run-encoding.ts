@@ -1,6 +1,9 @@
 /**
- * Encodes a run, which is what a command did when the leader alone ran it. plain-encoding.ts writes the operation's
- * kind, and calls these functions for its fields. A run's _subject_ is the call or the timer whose command ran.
+ * With the option `execution: 'leader'`, only the leader runs a command. It then logs a _run_: a record of the
+ * command's outcome and writes, which the other members apply. A run's _subject_ is the call or the timer whose command
+ * ran.
+ *
+ * This file encodes a run's fields. plain-encoding.ts writes the byte before them, which identifies the operation.
  *
  * @module
  */
@@ -16,6 +19,8 @@ import type { Requested, RunOperation } from './operations.ts'
 const timerMark = 0x80
 
 export function writeRun(out: Writer, run: RunOperation): void {
+  // Each state has a unique number. `basis` is that of the state before the command, and `stamp` that of the state
+  // after it. `version` is the version of the user's state machine.
   out.u53(run.basis)
   out.u53(run.version)
   out.u53(run.stamp)
@@ -49,10 +54,13 @@ function writeSubject(out: Writer, subject: RunOperation['subject']): void {
     out.u8(timerMark)
     out.text(subject.name)
     out.u53(subject.time)
+    // A hash of the timer's command.
     out.u32(subject.sum)
     return
   }
 
+  // A call's optional _parts_ are its key and its client. `partsOf` returns their flags, and `writeParts` writes them.
+  // `session` and `sequence` identify the call. Its proposer no longer waits for any sequence number below `lowest`.
   out.u8(partsOf(subject))
   out.u53(subject.session)
   out.u53(subject.sequence)

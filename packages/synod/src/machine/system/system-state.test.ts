@@ -14,6 +14,9 @@ import { SystemState } from './system-state.ts'
 // Beside the user's data, the replicated state has a _system state_: idempotency keys, the outcomes of clients' calls,
 // timers and events. It is stored in short texts called _pages_. These tests prove that it is part of the checksum that
 // members compare (the _digest_), and that it survives being saved and loaded.
+//
+// A `TextMachine` is a state machine without a cluster, whose user data is one text. Its commands can `add` to the
+// text, `emit` an event, or `schedule` a timer. `sum` is its digest, and `fire(time)` runs a timer that is due.
 
 test('the digest covers keys, clients, timers and events', () => {
   // None of these commands changes the user's data.
@@ -49,6 +52,7 @@ class RecordStorage {
   }
 
   saveAndReload(): void {
+    // This writes the pages that have changed into `records`.
     this.state.system.takeUnsaved(this.records)
     this.clearSystemState()
 
@@ -64,7 +68,7 @@ class RecordStorage {
   private clearSystemState(): void {
     const { options, keys } = this.state.system
     this.state.system = new SystemState({ ...options, isSaved: true })
-    // The retention is not in any page, so it is carried over by hand.
+    // The time for which keys are retained is not in any page, so it is carried over by hand.
     this.state.system.keys.retention = keys.retention
   }
 }
@@ -78,6 +82,7 @@ function playRound(tester: TextMachine, round: number): void {
   const key = withKey(`k${round}`, { time: 3 * round })
   // A square modulo 7 has four possible values, which come in an uneven order.
   const clientId = `c${(round * round) % 7}`
+  // A call says how many commands its client had seen (`since`), and the lowest call that it still waits for.
   const since = tester.machine.state.commands
   const client = fromClient(clientId, { sequence: round, since, lowest: Math.floor(round / 2) })
 
@@ -86,6 +91,7 @@ function playRound(tester: TextMachine, round: number): void {
 }
 
 test('a state that is reloaded from snapshots or records stays identical to one that is not', () => {
+  // These limits have space for only three of the four clients, and for a few events of 400 characters.
   const limits = { clients: 3, eventsLength: 2000 }
   const steady = machineWithLimits(limits)
   const fromSnapshots = machineWithLimits(limits)
@@ -112,6 +118,7 @@ test('a state that is reloaded from snapshots or records stays identical to one 
   }
 })
 
+// A page's name is its table and its number. No table has rows like `x`, and there is no table `other`.
 test.each(['keys:0', 'timers:0', 'events:0', 'clients:1', 'other:0'])('a damaged page %s is refused', (name) => {
   const { system } = new TextMachine().machine.state
 

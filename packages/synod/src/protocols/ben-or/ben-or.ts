@@ -157,6 +157,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   private advance(): void {
     const { state, thresholds } = this
     while (state.round > 0 && !hasStopped(state)) {
+      // `waitsFor` is the exchange in which this node has voted last, and `enough` is n − f.
       const votes = votesOf(state, state.waitsFor)
       if (votes.length < thresholds.enough) return
 
@@ -200,6 +201,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     state.heard = state.heard.filter(({ round }) => round >= state.round)
   }
 
+  /** A common coin shows the same side to all nodes in a round. Otherwise each node tosses its own. */
   private toss(): Bit {
     const { coin } = this.options
     if (coin.type === 'common') return commonCoin(coin.seed, this.state.round)

@@ -7,7 +7,12 @@ import { heartbeat, RecordingEnvironment } from '../../../test/fixtures/failure-
 // Goal: the accrual detector suspects a process once φ reaches the threshold, and is not misled by pauses or restarts
 // (pitfalls L5 and L6 in verify/pitfalls.md). Method: one detector with a manual clock.
 
-/** Times are in milliseconds. A process is suspected once φ reaches `threshold`, which is checked every 20 ms. */
+/**
+ * Times are in milliseconds. A process is suspected once φ reaches `threshold`, which is checked every 20 ms.
+ *
+ * Until the detector has measured any heartbeat intervals, it assumes the `expected` 100 ms, with a standard deviation
+ * of 25 ms. A φ of 8 is 5.6 standard deviations above the mean, so it is reached after a silence of about 240 ms.
+ */
 const options: AccrualOptions = {
   intervalMin: 90,
   intervalMax: 110,
@@ -21,7 +26,7 @@ const options: AccrualOptions = {
 
 // `heartbeat(sequence, incarnation = 1)` is a message from a peer. The incarnation counts the peer's starts.
 describe('the accrual detector', () => {
-  /** The detector of process a, at time 0. Before any heartbeat, φ reaches the threshold after about 240 ms. */
+  /** The detector of process a, at time 0. It watches b and c. */
   function started(): { env: RecordingEnvironment; detector: AccrualDetector } {
     const env = new RecordingEnvironment('a')
     const state = { ...initialAccrualState }
@@ -67,6 +72,7 @@ describe('the accrual detector', () => {
     a.detector.receive(heartbeat(1), 'b')
     a.env.fire(a.detector, 'look')
 
+    // Neither b nor c is heard from again. Had the pause counted as a heartbeat interval, 5 seconds would be too few.
     pollUntil(a, 105_000)
 
     expect(a.detector.suspected).toEqual(['b', 'c'])
@@ -87,7 +93,8 @@ describe('the accrual detector', () => {
     const a = started()
     a.detector.receive(heartbeat(1, 1), 'b')
 
-    // b returns in its second incarnation, and then falls silent.
+    // b returns in its second incarnation, and then falls silent. Had its downtime counted as a heartbeat interval, a
+    // silence of 500 ms would look normal.
     a.env.time = 100_000
     a.detector.receive(heartbeat(1, 2), 'b')
     a.env.time += 500

@@ -49,6 +49,7 @@ interface Proposal {
 
 /** The primary assigns a sequence number to a request of its own. */
 function order(world: PbftWorld, { sequence, length = requestBytesMax, to, commandNumber = sequence }: Proposal): void {
+  // `keyOf` lets the test sign as a. `requestOf` makes an empty request, which then gets `length` bytes.
   const { options, env: port } = keyOf(world, 'a')
   const env = { ...port, digest }
   const command = { ...requestOf(world, 'a', '', commandNumber).command, bytes: zeros.subarray(0, length) }
@@ -96,12 +97,15 @@ test('after an undecided sequence number, a backup stores four maximum-size requ
   expect(decidedOf(world.node('b').state)).toBe(7)
 })
 
+// In each interval of its timer `status`, a replica has a budget of one maximum-size request for each peer. The
+// response that exceeds the budget is still sent, which makes two.
 test('a replica that repeatedly fetches a large request gets it at most twice per status interval', () => {
   const world = largeWorld()
   order(world, { sequence: 1, to: ['b', 'c', 'd'] })
   world.deliverAll(({ to }) => to !== 'a')
   const requestDigest = present(world.node('b').state.log[0], 'b has decided the request').certificate.digest
 
+  // There are two ways to ask for the request: as part of the log after a sequence number, or by its digest.
   for (const query of [
     { type: 'fetch', after: 0 },
     { type: 'fetchRequest', sequence: 1, digest: requestDigest },
@@ -125,12 +129,14 @@ test('a request deferred by the size limit is prepared once a snapshot covers th
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
 
-  // A snapshot at 1 makes 2 the next number to be decided. To install it, b needs a stable checkpoint at 1, offers from
-  // two replicas to confirm the snapshot, and then one more offer.
+  // A snapshot at 1 makes 2 the next number to be decided. b installs it only if its stable checkpoint has reached 1,
+  // so the test sets that by hand. The offers from c and d then show that the snapshot is genuine, since one replica
+  // could lie. The third offer stands for the finished download.
   state.stable = { ...state.stable, sequence: 1 }
   const id = { index: 1, term: 0, membership: state.membership }
   for (const from of ['c', 'd', 'c'])
     tell(world, from, 'b', { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } })
 
+  // b has sent its prepare to all four replicas.
   expect(inFlight(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)
 })

@@ -8,8 +8,10 @@ import {
 } from '../../../test/fixtures/pbft/snapshot-steps.ts'
 import { decidedOf } from './state.ts'
 
-// A replica discards requests for a snapshot only once the snapshot's checkpoint is "stable", which means that a quorum
-// has voted for it. `compacted` is the last sequence number that it has discarded.
+// A replica that has written a snapshot sends the others an "attestation": its signature for that snapshot. It discards
+// the requests that the snapshot covers only once two replicas (f + 1) have attested to it, and the checkpoint at the
+// same sequence number is "stable", which means that a quorum has voted for it. `compacted` is the last sequence number
+// that it has discarded.
 //
 // A checkpoint and a snapshot are due at every second sequence number. In `twoDecidedWithoutD`, all but d have decided
 // two requests, and the checkpoint votes were lost. `stabilizeCheckpoint` repeats those votes. `writeSnapshot` tells a
@@ -51,6 +53,7 @@ test('a primary that restarts right after a checkpoint continues ordering', () =
   world.crash('a')
   world.start('a')
   propose(world, 'b', 'z')
+  // b has sent its request to the three other replicas.
   expect(inFlight(world, 'request')).toHaveLength(3)
 
   world.deliverAll()
@@ -78,6 +81,7 @@ test('a snapshot is kept even if later ones became due while it was being writte
   }
 
   // Snapshots are now due at 1, 2 and 3. Two replicas, the f + 1 that must attest to it, finish writing the first.
+  // They report that to their engines by calling `compact`.
   const { membership } = world.node('a').state
   const snapshot = { index: 1, term: 0, membership }
   const discardThrough = 1

@@ -21,10 +21,12 @@ export function updateHead(node: Validator): void {
 function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
   for (;;) {
-    // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, no branch can win.
+    // `bestHead` is the fork choice: it returns the head of the branch whose votes have the most stake. An operator can
+    // supply a finalized checkpoint whose block has not arrived. Until it does, stay at the last decided block.
     const best = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
     if (best === chain.head) return
 
+    // If the move succeeds, tell the host that the blocks above the height `kept` are new.
     const change = chain.moveTo(best)
     if (change !== undefined) reportAdopted(node, change.kept)
     if (best === chain.head) return
@@ -38,6 +40,7 @@ function followHeaviestBranch(node: Validator): void {
 /** Takes the finalized checkpoint from the head's branch if it is later, and decides the blocks up to it. */
 function advanceFinality(node: Validator): void {
   const { chain, state } = node
+  // The checkpoint that is finalized on the head's branch, counting the votes of all epochs that have ended by now.
   const { finalized } = withVotesCounted(node, entryOf(node, chain.head))
 
   // Compare heights first and epochs only in a tie, because an operator may have mistyped the epoch of our checkpoint.
@@ -53,6 +56,7 @@ function advanceFinality(node: Validator): void {
 /** A restart restores all stored blocks. This removes again the branches that conflict with the decided blocks. */
 export function dropDeadBranches(node: Validator): void {
   const { chain, state } = node
+  // Only the descendants of the last decided block stay open.
   const open = above(node, lastDecided(node).block.id).map(({ block }) => block.id)
 
   const alive = new Set([...state.decided, ...open])
@@ -77,6 +81,7 @@ export function dropFutureBlocks(node: Validator): void {
   // Move the head back before removing the blocks, because the ledger needs them to undo their payments.
   let head = chain.head
   while (future.has(head)) head = entryOf(node, head).block.parent
+  // `followBest` moves the chain to the block that its callback chooses.
   followBest(node, () => head)
 
   chain.tree.forget(future)

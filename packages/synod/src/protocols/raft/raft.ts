@@ -127,13 +127,14 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     connectLogToSnapshot(state)
     state.commitIndex = positionOf(state.snapshot).index
     advanceCommitIndex(this, recordedCommitIndex(state))
-    // Committed entries match the log of any leader.
+    // `verified` is the index up to which the log is known to match the leader's. Committed entries match any leader's.
     state.verified = state.commitIndex
 
     env.reconfigured(membershipOf(state), newestMembership(state).index)
     // This does nothing unless records were lost.
     beginRepair(this)
 
+    // `outgoing` has the old voters during joint consensus.
     const { voters, outgoing } = membershipOf(state)
     const isOnlyVoter = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
     // If no other member could lead, there is no reason to wait for a timeout.
@@ -175,6 +176,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   propose(command: Command): boolean {
     const { state, options } = this
+    // `state.transfer` is the member to which leadership is being transferred, if any.
     if (state.role !== 'leader' || state.transfer !== undefined) return false
 
     const entry = { term: state.currentTerm, command }
@@ -210,6 +212,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     return isConfirmedBy(this, peer)
   }
 
+  /** A follower whose response waits for a slow disk has reported that it received the heartbeat numbered `round`. */
   receiveSignOfLife(from: NodeId, term: Term, round: number): void {
     onSignOfLife(this, from, term, round)
     proceedWithReads(this)
@@ -223,6 +226,10 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     this.state.ineligible = !isEligible
   }
 
+  /**
+   * Sets this member's part in a _recovery election_, which needs the vote of every voter. It lets a cluster continue
+   * after a majority of its members were reverted to older copies of their disks.
+   */
   setRecovery(stage: RecoveryStage | undefined): void {
     const { state } = this
     state.recovery = stage
@@ -261,6 +268,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         // A term notice only reports the sender's term, and acknowledges nothing.
         if (isTermNotice(message)) return undefined
         onAppended(this, message, from)
+        // A read, a membership change or a transfer may have been waiting for this response.
         proceedWithReads(this)
         proceedWithMembership(this)
         if (from === this.state.transfer) continueTransfer(this)

@@ -18,6 +18,7 @@ export interface OutcomeGuardParts {
   readonly self: NodeId
   readonly ports: OutcomePorts
   readonly isByzantine: boolean
+  /** A checksum of the user's source code for each version of the state machine. It shows when the code has changed. */
   readonly code: CodeSums
   /** Halts the member, because its disk has failed. */
   readonly halt: (reason: Halt) => void
@@ -67,8 +68,12 @@ const verdictTimeout: Milliseconds = 5000
  * 3. A member does not vote against a command that its previous code may have applied. It waits for the others'
  *    verdict, and halts if there is none.
  *
- * The machine calls `outcomeOf` for each command. A `command` in this file is always a number: the command's position
- * in the order of application. An `index` is the position of a log entry, which may hold several commands.
+ * For example, the members a, b and c run command 7, which throws only on c. c votes "rejected", and a and b respond
+ * with "applied". The verdict is "applied", so c is overruled. It stores the number 7 in `file.overruled`, and halts.
+ * After a restart, it follows the verdict and clears that mark.
+ *
+ * The state machine calls `outcomeOf` for each command. A `command` in this file is always a number: the command's
+ * position in the order of application. An `index` is the position of a log entry, which may hold several commands.
  */
 export class OutcomeGuard implements Guard {
   private readonly parts: OutcomeGuardParts
@@ -83,8 +88,11 @@ export class OutcomeGuard implements Guard {
 
   /** The number of the command that has thrown each error. */
   private readonly commandOfError = new WeakMap<Thrown, number>()
+  /** The commands on which this member may still have to vote. */
   private readonly unvoted = new UnvotedCommands()
+  /** The notes whose log entries are decided, but not applied yet. */
   private readonly unappliedNotes = new UnappliedNotes()
+  /** How many commands each of this member's snapshots contains. */
   private readonly snapshots = new SnapshotHistory()
 
   constructor(parts: OutcomeGuardParts) {
@@ -112,14 +120,16 @@ export class OutcomeGuard implements Guard {
   }
 
   /**
-   * Members report checksums of their states through the log. If this member has discarded its state, its reports up to
-   * this index no longer count. Being overruled is one cause of that, so the file stores the index as `overruledAt`.
+   * The log index at which this member last had to discard its state, or 0 if it never has. Members report checksums of
+   * their states through the log, and this member's reports up to that index no longer count.
+   *
+   * The file calls the index `overruledAt`, although being overruled is only one reason to discard a state.
    */
   get discardedThrough(): Index {
     return this.file.overruledAt
   }
 
-  /** Sets `discardedThrough` durably, for the other causes: a repair or a restart replaces the state. */
+  /** Sets `discardedThrough` durably. Called when a repair or a restart replaces the member's state. */
   discardReports(index: Index): void {
     this.dropForeignOutcomes()
     // Change only the index, and keep the number of the overruled command as it is.

@@ -36,6 +36,7 @@ export class TurnBudget {
     this.bytesInTurn += this.uncounted
     this.uncounted = 0
 
+    // The next check comes only after another `countingStep` bytes, so those must fit too.
     return this.bytesInTurn + countingStep < this.bytesMax
   }
 }

@@ -62,6 +62,7 @@ const noParts: readonly Uint8Array[] = []
 export class Watches implements StoreObserver {
   private store: Store
   private readonly wake: () => void
+  /** Finds the watches whose interval of keys contains a given key. */
   private readonly index = new IntervalIndex<Watch>()
   private readonly all = new Set<Watch>()
   /** The watches that are behind, in the order in which they are served. */
@@ -138,6 +139,7 @@ export class Watches implements StoreObserver {
 
     if (state !== 'live') {
       this.removeFromDue(watch)
+      // This discards the pending events, and sets `watch.next` to the revision of the first of them.
       watch.rewind()
     }
 
@@ -282,7 +284,8 @@ export class Watches implements StoreObserver {
   private deliverTo(watch: Watch): void {
     this.removeFromDue(watch)
 
-    // `packed` has the earlier events of a very large revision, which the reader has already encoded.
+    // A very large revision has too many events to keep as objects. The reader encodes the earlier ones during the
+    // scan, and they wait in `packed` as byte arrays (`parts`).
     const { pending, packed } = watch
     watch.pending = []
     watch.packed = undefined
@@ -326,6 +329,7 @@ export class Watches implements StoreObserver {
 
   /** Runs one step of the scan. If that finishes the scan, its watches move on. */
   private readHistory(scan: HistoryScan): void {
+    // The last revision whose events the scan has collected, once the scan is finished.
     const through = scan.step(this.index)
     if (through === undefined) {
       // The scan is in the middle of a large revision. Encode the events so far, so that they take less memory.

@@ -9,7 +9,11 @@ export function ballotText(ballot: Ballot | undefined): string {
   return ballot === undefined || ballot.round === 0 ? '' : `${ballot.round}.${ballot.id}`
 }
 
-/** Labels a message. `kind` chooses its style, and `value` its color. */
+/**
+ * Labels a message with a `text`. `kind` chooses its style: `asks` for a request for support and its responses, and
+ * `gives` for the messages that carry or acknowledge a proposal. `value` chooses its color, and `fields` are the
+ * details that the student can inspect.
+ */
 export function meaningOf(message: Message): Meaning {
   // A wish passes a client's input on. It is the only message without a ballot.
   if (message.type === 'wish')

@@ -41,6 +41,23 @@ export function isValid(record: Recorded, { said: { chain, round, isSigned } }: 
 
 export type MemberProps = PictureProps & Layout & { readonly id: NodeId }
 
+/** The height that is set aside for the space between two cards, when they are fitted into a lane. */
+const cardMargin = 4
+/** A lower card has space for only one line of text. */
+const twoLinesHeightMin = 30
+/** A card with one line is widened to `wideCardWidth`, if its round's column is wider than `wideColumnWidth`. */
+const wideCardWidth = 130
+const wideColumnWidth = 200
+/** A card up to this width has no space for a check mark before each of three or more signers. */
+const narrowCardWidth = 60
+/** The distance between a card's two lines of text, as a share of its height. */
+const lineSpacing = 0.43
+
+/** The position of item `i` of `count`, counted from their middle. Three items are at -1, 0 and 1. */
+function fromMiddle(i: number, count: number): number {
+  return i - (count - 1) / 2
+}
+
 /** The size of the cards in one stack. */
 interface CardShape {
   readonly width: number
@@ -52,45 +69,51 @@ interface CardShape {
 }
 
 function cardShape({ roundWidth, laneHeight, cardWidth, cardHeight }: Layout, cardCount: number): CardShape {
-  const height = Math.min(cardHeight, laneHeight / cardCount - 4)
-  const isOneLine = height < 30
-  const isWidened = isOneLine && roundWidth > 200
-  return { width: isWidened ? 130 : cardWidth, height, isOneLine, isWidened }
+  const height = Math.min(cardHeight, laneHeight / cardCount - cardMargin)
+  const isOneLine = height < twoLinesHeightMin
+  const isWidened = isOneLine && roundWidth > wideColumnWidth
+  return { width: isWidened ? wideCardWidth : cardWidth, height, isOneLine, isWidened }
 }
 
 /** The text on a message's card: its value, and its chain as `✓a ✓b` if it is signed, or else as `a › b`. */
 function linesOf({ said: { value, chain, isSigned } }: Relay, { width, isOneLine, isWidened }: CardShape): string[] {
-  // A narrow card has no space for a check mark before each of three or more signers.
-  const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
+  const checksEverySigner = width > narrowCardWidth || chain.length < 3
+  const separator = checksEverySigner ? ' ✓' : ' '
   const chainText = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
 
   if (!isOneLine) return [value, chainText]
   return [isWidened ? `${value} ${chainText}` : value]
 }
 
-/** The messages of one round to one member. If they do not all fit, the last card counts the rest. */
+/**
+ * The messages of one round to member `id`. `left` is the left edge of the round's column, and `at` the moment that is
+ * shown. If the messages do not all fit, the last card counts the rest.
+ */
 export function Inbox(props: MemberProps & { readonly left: number; readonly relays: readonly Relay[] }): JSX.Element {
   const { record, at, part, id, left, relays, roundWidth, laneHeight, cardHeight, yOf } = props
-  const cardsMax = Math.max(2, Math.floor(laneHeight / (cardHeight + 4)))
+  const cardsMax = Math.max(2, Math.floor(laneHeight / (cardHeight + cardMargin)))
   // The cards are stacked in the order of their senders' lanes, so that the arrows do not cross.
   const shown = relays.toSorted((a, b) => yOf(a.from) - yOf(b.from)).slice(0, cardsMax)
 
   const shape = cardShape(props, shown.length)
   const { width, height } = shape
+  // The arrows start just inside the column's left edge, and the cards end just inside its right edge.
+  const arrowX = left + 5
   const x = left + roundWidth - width - 7
+  const cardSpacing = height + 5
 
   return (
     <>
       {shown.map((relay, i) => {
         const { value, round } = relay.said
         // The stack is centered on the member's line.
-        const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
+        const y = yOf(id) + fromMiddle(i, shown.length) * cardSpacing
         const isOverflowCard = i === cardsMax - 1 && relays.length > cardsMax
         const lines = isOverflowCard ? [`${relays.length - i} more`] : linesOf(relay, shape)
 
         return (
           <>
-            <Arrow {...props} message={relay} from={[left + 5, yOf(relay.from)]} to={[x, y]} />
+            <Arrow {...props} message={relay} from={[arrowX, yOf(relay.from)]} to={[x, y]} />
             {hasArrived(relay, at) && (
               <g class={`value-card is-${isValid(record, relay) ? value : 'rejected'}`}>
                 <rect
@@ -102,7 +125,7 @@ export function Inbox(props: MemberProps & { readonly left: number; readonly rel
                   rx={5}
                 />
                 {lines.map((line, row) => (
-                  <text x={x + width / 2} y={y + (row - (lines.length - 1) / 2) * 0.43 * height}>
+                  <text x={x + width / 2} y={y + fromMiddle(row, lines.length) * lineSpacing * height}>
                     {fitted(line, width)}
                   </text>
                 ))}

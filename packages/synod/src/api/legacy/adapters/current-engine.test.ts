@@ -38,17 +38,17 @@ test.each<{ name: string; create: (distrust: Distrust) => AnyEngine }>([
   },
   { name: 'a modified PBFT', create: (distrust) => Object.assign(newPbft(), { distrust }) },
 ])('$name with `distrust` is Byzantine', ({ create }) => {
-  // Borrow the `distrust` of a real engine, with a spy in place of `publish`.
+  // Borrow the `distrust` of a real engine. `overlay` forwards everything to it, except that `publish` is a spy.
   const inner = newPbft()
   const publish = vi.fn<Distrust['publish']>(() => true)
   const engine = currentEngine(create(overlay(inner.distrust, { publish })))
   if (!isByzantineEngine(engine)) throw new Error('the adapted engine is not Byzantine')
 
-  // The adapter must follow later changes. With four replicas, `witnesses` (f + 1) becomes 2.
+  // The adapter must read `witnesses` anew each time. That is f + 1, so it becomes 2 once the engine has four replicas.
   inner.restore(inner.bootstrap(simpleMembership(['a', 'b', 'c', 'd'])))
   expect(engine.witnesses).toBe(2)
 
-  // It forwards the new method to the old one, with the arguments and the result.
+  // It forwards the new method to the old one, with the result and the arguments: a member's metadata and a number.
   expect(engine.publishContact('moved', 7)).toBe(true)
   expect(publish.mock.calls).toEqual([['moved', 7]])
 })

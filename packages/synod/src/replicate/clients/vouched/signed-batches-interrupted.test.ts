@@ -4,6 +4,10 @@ import type { Guard } from '../../../machine/guard.ts'
 
 // Under PBFT, a client signs its commands in batches. These tests check what happens to a batch when the member pauses
 // or stops at one of its commands.
+//
+// An `AdderLog` runs a machine that adds each command's number to its `sum`, and throws if the number is negative.
+// `decide` applies a batch, and `machine.proceed` continues after a pause. Both return true if the machine has paused.
+// `reported` has a list of outcomes for each batch that the machine has reported as applied.
 
 /**
  * A guard has the last word on whether a command that throws is rejected. At the first such command, this one sets the
@@ -39,6 +43,7 @@ test('a batch continues with the command that was postponed', () => {
   expect(isPaused).toBe(true)
   expect(log.reported).toEqual([])
 
+  // The vote is over. The command throws again and is rejected, while 1 and 10 are each added once.
   guard.isWaiting = false
   const isStillPaused = log.machine.proceed()
   expect(isStillPaused).toBe(false)

@@ -36,8 +36,11 @@ export class Witness {
   private readonly privateKey: KeyObject
   /** This member's public key, by which clients know it. */
   private readonly publicKey: string
+  /** Puts batches into the log. */
   private readonly proposer: BatchProposer
+  /** Runs a batch of queries at its place in the log, so that all members compute the same results. */
   private readonly queries: OrderedQueries
+  /** `alarm.soon` makes the witness look at all waiters again, once the member has finished its current event. */
   private readonly alarm: Alarm
   /** Caches the outcomes of the latest batches, by digest. */
   private readonly recent = new RecentOutcomes()
@@ -45,6 +48,7 @@ export class Witness {
   private readonly waiters = new Map<string, Set<Waiter>>()
 
   constructor(replica: Replica, { privateKey, publicKeys }: SigningKeys) {
+    // The members' public keys from the settings, as text.
     const initialKeys = new Map(Object.entries(publicKeys).map(([name, key]) => [name, keyTextOf(key)]))
 
     this.replica = replica
@@ -54,6 +58,7 @@ export class Witness {
     this.queries = new OrderedQueries(replica, initialKeys)
     this.alarm = replica.local.alarm(() => this.resolveAllKnown())
 
+    // The replica signals each batch of commands that it has applied, and each batch of queries that the log reaches.
     const { signals, state } = replica
     signals.batchApplied.on(({ text, outcomes }) => this.recordOutcomes(digestOf(text), outcomes))
     signals.queriesOrdered.on(({ text, index }) => {
@@ -118,8 +123,9 @@ export class Witness {
   private parseBatch({ about, text }: Question): CommandBatch | undefined {
     const { machine, state, transitions } = this.replica
     if (!machine.state.rules.signedBatches) {
-      // The cluster seems not to support signed batches. If this member does not serve calls, its state may simply be
-      // behind, so it reports why it does not serve instead.
+      // Signed batches are turned on only once all members run a release that has them. But if this member does not
+      // serve calls at present, its state may simply be behind. It then reports its `obstacle`, the reason why it does
+      // not serve, instead of asking for an upgrade.
       const obstacle = state.allows.calls ? undefined : transitions.obstacle
       throw obstacle === undefined ? needsUpgrade() : new Rejected(obstacle, { code: 'no-leader' })
     }
@@ -144,8 +150,9 @@ export class Witness {
     this.resolveIfKnown(waiter)
     if (failure !== undefined) return this.failIfWaiting(waiter, failure)
 
-    // A batch that was applied has no outcomes if its signature was invalid. But a member that does not serve calls
-    // withholds all outcomes, so it cannot draw that conclusion, and lets the waiter wait on.
+    // The batch was applied. If the waiter still has no outcomes, there are two possible reasons. Either the batch's
+    // signature was invalid, or this member does not serve calls and so withholds all outcomes. Only the first is
+    // final.
     if (this.replica.state.allows.calls) this.failIfWaiting(waiter, forged())
   }
 

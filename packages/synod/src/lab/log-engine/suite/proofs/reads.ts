@@ -38,6 +38,10 @@ export function proveAllRead(world: World): void {
   }
 }
 
+/**
+ * A leader that is cut off and replaced must not complete a read. There are two kinds of engine: in some only the
+ * leader accepts commands and reads, and in others, such as PBFT, every member does (`allMembersAccept`).
+ */
 export function proveNoStaleRead(world: World): void {
   const old = awaitLeader(world)
   commit(world, 1)
@@ -63,6 +67,7 @@ export function proveNoStaleRead(world: World): void {
   assertEventually(world, 'the read must complete after the partition heals', () => world.answered.has(1))
 }
 
+/** A read at the leader completes and includes the command before it, even right after a change of leader. */
 export function proveFreshReads(world: World): void {
   for (const sequence of range(1, 10)) {
     commit(world, sequence)
