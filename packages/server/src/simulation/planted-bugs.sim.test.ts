@@ -12,13 +12,16 @@ describe('planted bugs', () => {
       const jobCount = 1
       const scenario = producer(jobCount, 'blind retry')
 
+      // The simulation should fail. Its error is a report with a timeline and the options that replay the failure.
       const report = await simulateCluster({ members: 1, seed: first, seeds: 20 }, scenario).then(
         () => 'passed',
-        String,
+        (error: unknown) => String(error),
       )
 
+      // The producer's put had an unknown outcome but was applied, so the retry is a duplicate.
       expect(report).toMatch(/put\("queue\/1", "job-1"\) → Unknown.*it WAS APPLIED at revision 2/)
 
+      // Shrinking has left a single fault. A replay with only that fault must show the same timeline.
       const [, seed, fault] = /seed: (\d+), onlyFaults: \[(\d+)\]/.exec(report) ?? []
       const replay = simulateCluster({ members: 1, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
       // The timeline is the report's second paragraph.

@@ -27,12 +27,16 @@ async function outcomesAt(
       ended: (_, { reason }) => reject(new Error(reason)),
     })
   })
+
+  // `readAnswer` verifies that this member has signed the answer to this question. Its `fields` are the outcomes.
   return readAnswer(questionOf('commands', batch), text, new Set([keyOf(member)]))?.fields
 }
 
 /** Returns a batch of encoded commands that Alice has signed for this member's cluster. */
 function batchFor(member: JournalMember | undefined, commands: readonly string[]): string {
   const cluster = member?.['replica'].parts.settings.cluster ?? ''
+  // This is the client's first batch (`sequence`), and so its oldest unfinished one (`lowest`). The client knows of no
+  // applied commands yet (`since`).
   const head = { cluster, signer: keyOf('alice'), id: 'test', sequence: 1, lowest: 1, since: 0 }
   return writeCommandBatch(head, commands, (text) => signBatch(text, privateKeyOf('alice')))
 }
@@ -40,6 +44,7 @@ function batchFor(member: JournalMember | undefined, commands: readonly string[]
 test('members vouch for the outcomes of a batch after a restart, and after a snapshot has skipped it', async () => {
   await withJournal('abcd', async (world, cluster) => {
     const batch = batchFor(cluster.members.get('a'), ['["append","one"]', '["append","bad"]'])
+    // d is down while the batch is applied. `inject` returns the function that ends the fault.
     const startD = world.inject('crash', hostOf('d'))
     const outcomes = await outcomesAt('a', batch, { proposes: true })
 

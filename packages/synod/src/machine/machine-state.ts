@@ -94,6 +94,7 @@ export class MachineState {
     this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
 
     const { options, limits = systemLimits, indexSeed: seed = 0 } = parts
+    // A storage with its own files, such as SQLite, saves the system state in them too.
     const isSaved = this.storage.files !== undefined
     this.system = new SystemState({ isSaved, isByzantine: options.isByzantine, limits, seed })
   }
@@ -133,7 +134,7 @@ export class MachineState {
     return this.parts.code.versions.includes(this.version)
   }
 
-  /** Whether the state has a version that this code can only migrate. Nothing may read it until then. */
+  /** Whether the state has a version that this code cannot run. Nothing may read the state until it is migrated. */
   get awaitsMigration(): boolean {
     return this.commands > 0 && !this.isSupported
   }
@@ -160,6 +161,7 @@ export class MachineState {
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {
       case 'open':
+        // A member begins a session, within which it numbers the commands that it proposes.
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
@@ -192,9 +194,12 @@ export class MachineState {
         for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
         return undefined
       case 'fire':
+        // Runs the earliest timer, if it is due. `isAmongDialects` says that the members have libraries, such as
+        // SQLite, that behave differently. A command that depends on such a difference is then rejected.
         this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'fireInVersion':
+        // The same, unless the version has changed since the proposal. The new one may lack the timer's command.
         if (operation.version === this.version) this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'suspendTimers':
@@ -238,20 +243,25 @@ export class MachineState {
   private raiseLevel({ index }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
-    // A member of release 0.1.0 must stop at a raise. It does not know raises, so to that release, a raise is disguised
-    // as a migration that it lacks. It stops there unless the command number of that migration was rejected.
-    //
-    // A raise must therefore be counted exactly like a successful migration. It takes a command number, and tells the
-    // guard, which decides the outcome of each number, that nothing has thrown. Before the first command, a migration
-    // takes no number.
-    if (this.commands > 0) {
-      this.commands++
-      this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
-    }
+    this.countAsSuccessfulMigration(index)
 
     this.lastRun = undefined
     this.setLevel(level)
     this.parts.observer?.raised?.(level)
+  }
+
+  /**
+   * Counts the raise at this log index in the way that release 0.1.0 does. That release does not know raises, and must
+   * stop at one. So the log disguises a raise as a migration to a version that no machine has. The old release stops
+   * there, unless the migration is on record as rejected.
+   */
+  private countAsSuccessfulMigration(index: Index): void {
+    // A migration takes a command number, except before the first command.
+    if (this.commands === 0) return
+    this.commands++
+
+    // The guard decides for each command number whether it is applied or rejected. Tell it that nothing has thrown.
+    this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
   }
 
   /**

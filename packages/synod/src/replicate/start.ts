@@ -32,6 +32,8 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   // If a user's test has installed fake timers that stand still, the member would hang. This throws instead.
   await refuseFrozenTimers()
   const parsed = parseOptions(options)
+  // `credentials` (the certificate and its key) and `tls` are undefined without TLS. The signing `keys` exist only
+  // under PBFT, and `clients` only if the member serves remote clients.
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
@@ -92,6 +94,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
 
   // From now on, reload the certificate when its files change.
   credentials?.watch()
+  // If the member ever halts, `supervise` closes it and reports the reason.
   void supervise(replica, halted.promise, options.data, closeAbruptly)
   await closeOnAbort(replicated, options.signal)
   return replicated

@@ -18,5 +18,7 @@ export function verifyStorage(machine: ReplicatedMachine, member: LocalMember, s
     member.enter(() => machine.verify())
     alarm.after(verifyEveryMs)
   })
+
+  // The first check follows once the member has read its data directory.
   signals.opened.on(() => alarm.after(verifyEveryMs))
 }

@@ -23,7 +23,8 @@ test('members keep a short log tail while all are caught up', () => {
 
   for (const id of cluster.nodes.keys()) {
     const { status, journal } = cluster.present(id)
-    // The journal is far below `keepBytes`, but more than 50 entries from before the snapshot are still there.
+    // No peer lags, so a member keeps only the minimum: a sixteenth of `keepBytes`, in whole segments. The journal is
+    // thus far below `keepBytes`, but still has more than 50 entries from before the snapshot.
     expect(journal.length).toBeLessThan(64 * 1024)
     expect(status.compacted).toBeLessThan((status.snapshot?.index ?? 0) - 50)
   }

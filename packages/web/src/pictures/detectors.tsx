@@ -33,19 +33,23 @@ export function Picture(props: PictureProps): JSX.Element {
     lookAt(record, id, at) === undefined ? <b class="chip filled crashed">crashed</b> : <b class="chip">up</b>
   const consensusCell = (name: string, id: NodeId): JSX.Element | undefined => {
     const cell = lookOf(id)?.consensus[name]
+    if (cell === undefined) return undefined
+
     // A round is a plain number. The other rows hold proposed values, which `Value` draws in their colors.
-    if (cell !== undefined && name === 'round')
+    if (name === 'round')
       return (
         <span class="chip">
           <b>{cell.text}</b>
           <small>{cell.note}</small>
         </span>
       )
-    return cell && <Value value={cell.text} note={cell.note} isFinal={cell.isFirm} />
+    return <Value value={cell.text} note={cell.note} isFinal={cell.isFirm} />
   }
 
-  // The table's height in pixels. Without consensus rows, each member also needs a line in the heartbeat timeline.
-  const phoneHeight = consensusRows.length > 0 ? 135 + 40 * record.members.length : 115 + 58 * record.members.length
+  // The table's height on a phone, in pixels: a fixed part, and a part for each member's row. Without consensus rows,
+  // each member also needs a line in the heartbeat timeline.
+  const { fixed, perMember } = consensusRows.length > 0 ? { fixed: 135, perMember: 40 } : { fixed: 115, perMember: 58 }
+  const phoneHeight = fixed + perMember * record.members.length
   return (
     <Board {...props} phoneHeight={phoneHeight}>
       <Row {...props} name="truth" label={<b>In reality</b>} cell={truthCell} />

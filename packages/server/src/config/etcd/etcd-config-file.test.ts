@@ -7,7 +7,14 @@ import { resolveConfig } from '../resolve-config.ts'
 
 test("a file may have etcd's sections for sockets and discovery", () => {
   const file = 'socket-options: { reuse-port: true }\ndiscovery-config: { token: "", client: { dial-timeout: 2 } }'
-  expect(resolveConfig(settings({ file })).warnings).toEqual([expect.stringContaining('--socket-reuse-port has no')])
+
+  const { warnings } = resolveConfig(settings({ file }))
+
+  // Discovery is not turned on, so the only warning is that the socket option has no effect.
+  expect(warnings).toEqual([expect.stringContaining('--socket-reuse-port has no')])
+})
+
+test('in those sections, an unknown setting or a use of discovery is refused', () => {
   expect(refusal({ file: 'socket-options: { name: a }' })).toContain('socket-options.name is unknown')
   expect(refusal({ file: 'discovery-config: { client: { endpoints: [a] } }' })).toContain('discovery is not')
 })
@@ -41,6 +48,7 @@ test("a file with etcd's defaults is accepted", () => {
 
   expect(found.ignored).toEqual([])
   // The file gives durations in nanoseconds, as etcd does, except that the retention "1" is in hours.
+  // `slowRequestThreshold` is `warning-unary-request-duration` in milliseconds.
   expect(found.slowRequestThreshold).toBe(300)
   const { tls, autoCompaction } = resolveConfig(found)
   expect(tls.clients).toBeUndefined()
@@ -50,5 +58,6 @@ test("a file with etcd's defaults is accepted", () => {
 test('the log format console and the sections of etcd 3.7 are accepted', () => {
   const file = 'log-format: console\npeer-transport-security:\n  skip-client-san-verification: false\n'
 
+  // etcd's `console` is Synod's `text`. `settingLines.faults` lists the errors in the file's lines.
   expect(settings({ file })).toMatchObject({ logFormat: 'text', ignored: [], settingLines: { faults: [] } })
 })

@@ -19,14 +19,20 @@ export function reserve(etcd: Needs<'responses'>, call: Unary, bytes: number, re
     if (!call.cancelled) answerNow(call, retry)
   }
 
-  // `bytes` may be Infinity, but no response exceeds `bytesMax`. A transport without `reserve` has no limit.
-  return call.reserve?.(Math.min(bytes, etcd.responses.out.bytesMax), onMemoryAvailable) ?? true
+  // A transport without `reserve` has no limit.
+  if (call.reserve === undefined) return true
+
+  // The estimate `bytes` may be Infinity, but no response is longer than its writer's limit.
+  const { bytesMax } = etcd.responses.out
+  return call.reserve(Math.min(bytes, bytesMax), onMemoryAvailable)
 }
 
 /**
  * Reserves memory for a write's response, and returns true if the write may be proposed now. Otherwise returns false,
  * and later calls `handler` again with the same request. The waiting has to happen before the proposal, because the
  * response to a write that has been applied cannot be postponed.
+ *
+ * `message` is the request as it arrived, and `request` is its decoded form.
  */
 export function reserveForWrite<Etcd extends Needs<'member' | 'responses'>>(
   etcd: Etcd,
@@ -37,9 +43,10 @@ export function reserveForWrite<Etcd extends Needs<'member' | 'responses'>>(
 ): boolean {
   const bytes = expectedResponseBytes(etcd.member.store, request)
 
-  // A retry needs a copy of the message. To avoid that copy in the usual case, it is made only after `reserve` has
-  // refused. The callback can still use `messageCopy`, because the callback never runs before this function returns.
-  if (reserve(etcd, call, bytes, () => handler(etcd, call, messageCopy))) return true
-  const messageCopy = message.slice()
-  return false
+  let messageForRetry = message
+  const isReserved = reserve(etcd, call, bytes, () => handler(etcd, call, messageForRetry))
+
+  // The retry runs later, when the transport may have reused the message's buffer, so it needs a copy.
+  if (!isReserved) messageForRetry = message.slice()
+  return isReserved
 }

@@ -90,9 +90,11 @@ function whyNotLoaded(file: string, error: unknown): string {
   if (message.startsWith("Cannot find package 'synod'"))
     return `${message}. Move the file into a project in which synod is installed`
 
-  // Node.js puts the position and the source line of a syntax error before the stack trace.
-  const position = isInstance(error, SyntaxError) ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
-  if (position !== null) return `${message}\n\n${position[1]}`
+  if (isInstance(error, SyntaxError)) {
+    // Node.js begins the stack of a syntax error with `FILE:LINE` and the source text, before `SyntaxError: …`.
+    const positionAndSource = /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '')?.[1]
+    if (positionAndSource !== undefined) return `${message}\n\n${positionAndSource}`
+  }
 
   // This message may be about the module itself, or about a TypeScript file that the module imports.
   if (/^Unknown file extension "\.[cm]?ts"/.test(message)) {

@@ -23,14 +23,6 @@ export function parseTransaction(bytes: Uint8Array): Transaction {
   return transaction
 }
 
-/**
- * The minimum sizes of an input, an output and a transaction. `reader.count` takes such a size: it reads the length of
- * a list, and throws if the remaining bytes cannot hold that many elements.
- */
-const inputBytesMin = 41
-const outputBytesMin = 9
-export const transactionBytesMin = 60
-
 /** The sizes of the fixed-length fields. An outpoint is the transaction ID and output number that an input spends. */
 const versionBytes = 4
 const segwitMarkerBytes = 2
@@ -38,6 +30,15 @@ const outpointBytes = 36
 const sequenceBytes = 4
 const amountBytes = 8
 const lockTimeBytes = 4
+/** A script or a list begins with its length, which takes at least one byte. */
+const lengthBytesMin = 1
+
+// The minimum sizes of list elements. `reader.count` takes such a size: it reads the length of a list, and throws if
+// the remaining bytes cannot hold that many elements.
+const inputBytesMin = outpointBytes + lengthBytesMin + sequenceBytes
+const outputBytesMin = amountBytes + lengthBytesMin
+/** A version (4), a list with one input (1 + 41), a list with one output (1 + 9), and a lock time (4). */
+export const transactionBytesMin = 60
 
 /**
  * Reads the next transaction: a version, the SegWit marker (optional), inputs, outputs, witnesses (only with the
@@ -88,7 +89,7 @@ export function readTransaction(reader: BlockReader, hasher: DoubleSha256 = new 
 function skipWitnesses(reader: BlockReader, inputCount: number): void {
   for (let i = 0; i < inputCount; i++) {
     // An item has at least one byte, its length.
-    const itemCount = reader.count(1)
+    const itemCount = reader.count(lengthBytesMin)
     for (let item = 0; item < itemCount; item++) takePrefixedBytes(reader)
   }
 }

@@ -14,7 +14,10 @@ import type { Transitions } from './transitions.ts'
  *
  * - `brokenHistory` reads the history, which is what the system has recorded of the nodes' outputs.
  * - `sent` reads one message in flight.
- * - `broken`, `seen` and `holds` read the nodes together with the history.
+ * - `broken`, `seen` and `holds` read the nodes together with the history. They belong to the kinds `always`,
+ *   `sometimes` and `eventually`, in that order.
+ *
+ * `broken` and `brokenHistory` return the text of a violation, or undefined. The others return a boolean.
  */
 type UserProperty<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
 
@@ -22,12 +25,13 @@ type UserProperty<P extends Participant, History> = SystemProperty<StateOf<P>, M
  * Checks the states of an `ActorSpace` against its properties. Most properties read only the _situation_, which is the
  * nodes and the history without the messages in flight. Each situation is checked once, however many states contain it.
  *
- * A state is an array of IDs. It begins with the ID of each node's state (a _component_), followed by that of the
- * history.
+ * A state is an array of IDs: one for the state of each node, and then one for the history. `transitions` has the node
+ * state for an ID, and `decoder` turns the IDs into the objects that the user's properties read.
  *
  * An `always` property must hold in every state, so the search looks for a state that violates it. For any other
  * property, it looks for a state that satisfies it. Such a state _decides_ the property, and until one is found, the
- * property is _open_. Sets of properties are bit masks, in which bit i stands for `properties[i]`.
+ * property is _open_. Sets of properties are bit masks, in which bit i stands for `properties[i]`. For example, if
+ * `open` is 0b110 and `check` returns 0b100, the state decides property 2, and property 1 stays open.
  *
  * With symmetry reduction, the search treats states as equal if they differ only in the nodes' names. That is valid
  * only if no property depends on those names. So each property is evaluated again under each _renaming_ (the type
@@ -45,7 +49,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly transitions: Transitions<P, Env, History>
   private readonly decoder: SituationDecoder<P, Env, History>
   private readonly situationCache: SituationCache
-  /** For each history, the properties that it decides. */
+  /** A cache: for the ID of each history, the mask of the properties that it decides. */
   private readonly decidedByHistory: number[] = []
   /** The index of the history's ID in a state. The IDs before it belong to the nodes. */
   private readonly historySlot: number
@@ -95,9 +99,9 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Returns the open properties that a state decides. `sent` lists its messages in flight, if `readsNetwork(open)`. */
   check(state: Int32Array, open: number, sent: readonly Envelope<MessageOf<P>>[]): number {
-    const history = state[this.historySlot] ?? 0
-    this.decidedByHistory[history] ??= this.checkHistory(history)
-    let decided = this.decidedByHistory[history]
+    const historyId = state[this.historySlot] ?? 0
+    this.decidedByHistory[historyId] ??= this.checkHistory(historyId)
+    let decided = this.decidedByHistory[historyId]
 
     // Until some node has failed anywhere in the search, no state can contain a failed one.
     if (this.transitions.anyFailed) decided |= this.checkFailures(state)
@@ -148,6 +152,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Returns the properties among `open` that the state's situation decides. */
   private evaluateSituation(state: Int32Array, open: number): number {
+    // Decode the state once for each renaming, so that all properties share the result.
     const situations = this.originalAndRenamings.map((renaming) => this.decoder.situation(state, renaming))
     return this.decideEach(open, (property, renaming) => {
       const index = this.originalAndRenamings.indexOf(renaming)

@@ -37,6 +37,7 @@ export function multiPaxosSmr({
   const commands = [...commandNames('write', writes), ...commandNames('read', reads)]
   const majority = Math.floor(replicas / 2) + 1
 
+  // An instance is a slot of a replica's log. There is one for each command.
   const empty: Instance = { status: 'empty', command: undefined, voted: { ballot: 0, command: undefined } }
   const fresh: Replica = {
     leader: undefined,
@@ -100,11 +101,12 @@ function commandNames(kind: string, count: number): Command[] {
 
 /** Renames each replica i to `order[i]`, for symmetry reduction. */
 function renaming(order: readonly number[]): ModelRenaming<Replica, Clients, Message> {
-  const number = (replica: number): number => order[replica] ?? replica
+  const renamed = (replica: number): number => order[replica] ?? replica
+  // One function for each place in which a replica's number can occur. The clients' shared state has none.
   return {
-    number,
-    process: (replica) => (replica.leader === undefined ? replica : { ...replica, leader: number(replica.leader) }),
+    number: renamed,
+    process: (replica) => (replica.leader === undefined ? replica : { ...replica, leader: renamed(replica.leader) }),
     shared: (shared) => shared,
-    message: (message) => ('source' in message ? { ...message, source: number(message.source) } : message),
+    message: (message) => ('source' in message ? { ...message, source: renamed(message.source) } : message),
   }
 }

@@ -9,7 +9,8 @@ import { ProducerWorld } from './producer-world.ts'
 // a later block that they know it to be proposed. A producer never confirms the same height on two branches.
 //
 // `produce(world, 'bcd', 'bcb')` connects only b, c and d, and lets b, c and again b make a block. `world.pass(n)` lets
-// n normal turns pass.
+// n normal turns pass. `expectOneChain` heals the network, and checks that all nodes go on deciding blocks on top of
+// the same first one. `four` is the list of the initial producers, a to d.
 
 const elected = ['e', 'f', 'g', 'h']
 
@@ -33,9 +34,10 @@ test.each([
   '$rules rules: a longer branch does not bring back producers that have handed over',
   ({ safeElectionsFrom, handoverTurns }) => {
     const world = electionWorld({ safeElectionsFrom })
+    // a makes a block at height 1 while it is cut off, so it cannot confirm the election, which gets the same height.
     produce(world, 'a', 'a')
 
-    // The election is proposed. Then d is cut off, and builds a long branch without a handover.
+    // b, c and d get the election proposed. Then d is cut off, and builds a long branch without a handover.
     world.ask('b', (node) => void node.elect(elected))
     produce(world, 'bcd', 'bcd')
     produce(world, 'd', 'dddddddddddd')
@@ -51,9 +53,17 @@ test.each([
   },
 )
 
-/** An election takes effect on one branch, although the old producers have helped a rival branch to be proposed. */
+/**
+ * Builds two branches from the genesis, each with a proposed block. The letters are the blocks' producers:
+ *
+ *     height         1  2  3  4  5
+ *     first branch   b  c  d  b  a     Block 1 has the election. It is proposed with d's block.
+ *     rival branch   a  a  a  b  c     It has no election. Block 3 is proposed with c's block.
+ *
+ * The blocks are made in this order: the first branch up to height 3, the whole rival, and the rest of the first.
+ */
 function electDuringFork(world: ProducerWorld): void {
-  // The first branch has the election. Only d knows that it is proposed.
+  // Cut a off, and start the first branch. d makes its block alone, so only d knows that the election is proposed.
   produce(world, 'bcd', '')
   world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bc')

@@ -44,11 +44,9 @@ function isSignedBy(world: TwinsWorld, signer: NodeId, message: Message): boolea
   if (message.type === 'viewChange') return message.signer === signer && isViewChangeSigned(verifier, message)
   if (message.type === 'checkpoint')
     return verifier.env.verify(signer, checkpointStatement(instance, message), message.signature)
-  return (
-    'view' in message &&
-    'digest' in message &&
-    isPhaseSignedBy(verifier, message.type, message, signer, message.signature)
-  )
+
+  const isVote = 'view' in message && 'digest' in message
+  return isVote && isPhaseSignedBy(verifier, message.type, message, signer, message.signature)
 }
 
 /**
@@ -74,7 +72,11 @@ function contradictionIn(
   return areConflictingVotes(first, second) ? 'two votes' : undefined
 }
 
-/** A view change must report every request to which its sender has sent a commit since its stable checkpoint. */
+/**
+ * Whether a replica's view change conceals its own commit. For example, a replica that has sent a commit for sequence
+ * number 5 in view 1 must list that number as `prepared` when it changes to view 2, unless its stable checkpoint covers
+ * number 5 by then.
+ */
 function hidesCommit(commit: Message, viewChange: Message): boolean {
   if (commit.type !== 'commit' || viewChange.type !== 'viewChange') return false
   const mustReport = viewChange.view > commit.view && viewChange.stable.sequence < commit.sequence

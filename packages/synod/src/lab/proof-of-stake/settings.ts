@@ -6,7 +6,13 @@ import { defaultProofOfStakeOptions, type ProofOfStakeOptions } from '../../prot
 import { pick, type Json } from '../../simulator/index.ts'
 import { liarsOf, type LiarSettings } from '../chains/chain-description.ts'
 
-/** What a Byzantine validator does. */
+/** The stake of an Ethereum validator: 32 ether, counted in billionths. */
+const usualStake = 32_000_000_000
+
+/**
+ * What a Byzantine validator does. To `equivocate` is to sign conflicting messages. A `surround` vote spans the epochs
+ * of another vote by the same validator, which is forbidden.
+ */
 export type Attack = 'equivocate' | 'forge' | 'surround'
 
 /** The randomly generated settings for proof of stake, which are stored in the plan. */
@@ -29,11 +35,12 @@ export function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStak
   const genesis = {
     ...defaultProofOfStakeOptions.genesis,
     balances: Object.fromEntries(nodes.map((id) => [id, 100])),
-    stakes: Object.fromEntries(nodes.map((id, i) => [id, stakes?.[i] ?? 32_000_000_000])),
+    stakes: Object.fromEntries(nodes.map((id, i) => [id, stakes?.[i] ?? usualStake])),
   }
   return { ...defaultProofOfStakeOptions, genesis, blockInterval: 2000, slotsPerEpoch: 4, ...proofOfStake }
 }
 
+/** `pick` draws one element of a list, so a repeated one is more likely. `choose(stream, n)` draws from 0 to n - 1. */
 export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // Besides the defaults, these choices include limits so small that even a short run reaches them.
   const proofOfStake = {
@@ -69,7 +76,7 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Jso
  * exactly two thirds. In some runs, a stake may also get one extra coin, so that a sum just misses the threshold.
  */
 function drawStakes(stream: RandomState, count: number): number[] {
-  const unit = pick(stream, [1000, 32_000_000_000, 10 ** 14])
+  const unit = pick(stream, [1000, usualStake, 10 ** 14])
   const weightMax = pick(stream, [1, 2, 3])
   const extraMax = pick(stream, [0, 0, 1])
   const stakes = Array.from({ length: count }, () => {

@@ -116,6 +116,7 @@ export function collections<
         | (StorageMachine<OldState, OldCommand, OldResult, OldEffect> & Partial<Declares<OldApi>>)
     },
 ): StorageMachine<
+  // The machine's state, commands, results and effects. `Declares` adds the types of the named commands and queries.
   ReadonlyTables<Schema> | OldState,
   CommandIn<Commands> | OldCommand,
   AnswerIn<Commands> | AnswerOf<OldResult>,
@@ -135,6 +136,7 @@ export function collections(
     throw new TypeError('the second argument of `collections` must be a function, or an object with `commands`')
   if (options !== undefined) throw new TypeError('pass the options beside `commands`, not as a third argument')
 
+  // `Handlers` turns the declared commands into one `apply` function, so that both overloads continue in the same way.
   const handlers = new Handlers(applyOrDefinition, applyOrDefinition.version ?? 1)
   return tablesMachine(schema, handlers.apply, applyOrDefinition, handlers)
 }
@@ -153,6 +155,7 @@ function tablesMachine(
   const extraOptions = handlers === undefined ? [] : declarationFields
   checkDefinition(schema, options, extraOptions)
 
+  // `earlier` has all earlier versions. Without `previous`, it is a plain machine that has none.
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   // Versions must be consecutive. Without `previous`, any version is allowed.
   const last = earlier.versions.at(-1)
@@ -190,6 +193,7 @@ function describeVersion(
     names: Object.keys(schema),
     apply,
     migrate,
+    // The text of `apply` and `migrate` together, and then that of `migrate` alone.
     source: sourceText(userCode),
     migration: migrationText(options),
   }

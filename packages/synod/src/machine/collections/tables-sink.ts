@@ -83,7 +83,8 @@ export class TablesSink implements SnapshotSink {
 
       if (tree.size < table.size) continue
 
-      // The table is complete. The following rows belong to the next one.
+      // The table is complete, and the following rows belong to the next one. The tree's checksum is a signed 32-bit
+      // integer, but the header's is unsigned.
       if (tree.sum >>> 0 !== table.sum) throw new Malformed(`table ${table.name} has the wrong checksum`)
       this.incompleteTables?.shift()
       this.lastKey = undefined

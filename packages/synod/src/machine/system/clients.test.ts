@@ -4,7 +4,7 @@ import type { ClientCall } from './clients.ts'
 
 // A client's call is applied at most once, however often it is retried. The client numbers its calls with `sequence`.
 // `lowest` is the oldest call that it still waits for, and `since` is how many commands the cluster had applied, as far
-// as the client knew, when it first sent the call.
+// as the client knew, when it first sent the call. By default, `sequence` and `lowest` are 1, and `since` is 0.
 //
 // The machine's state is a text, to which a command appends `add`. `run` returns the new text, or a refusal's code.
 
@@ -13,11 +13,11 @@ test('a call of a client is applied once, even after its outcome was dropped or 
   // Each call appends its client's ID to the state.
   const callAs = (id: string, numbers: Partial<ClientCall>) => tester.run({ add: id }, fromClient(id, numbers))
 
-  // A retry gets the stored result.
+  // A retry gets the stored result. It counts as a command too, so these are the commands 1 and 2.
   expect(callAs('a', { sequence: 1 })).toBe('a')
   expect(callAs('a', { sequence: 1 })).toBe('a')
 
-  // The client no longer waits for call 1, so its outcome is dropped.
+  // Call 2 is command 3. It says that the client no longer waits for call 1, so that call's outcome is dropped.
   expect(callAs('a', { sequence: 2, since: 2, lowest: 2 })).toBe('aa')
   expect(callAs('a', { sequence: 1 })).toBe('expired')
 
@@ -25,11 +25,11 @@ test('a call of a client is applied once, even after its outcome was dropped or 
   expect(callAs('b', { sequence: 1 })).toBe('aab')
   expect(callAs('a', { sequence: 2, since: 2 })).toBe('expired')
 
-  // A call that was first sent after all of the evicted client's commands cannot be a retry, and is applied.
+  // The evicted client's last command was number 3. A call that was first sent after it is no retry, and is applied.
   expect(callAs('a', { sequence: 3, since: 3 })).toBe('aaba')
   // Client a is known again, but its old call stays refused.
   expect(callAs('a', { sequence: 2, since: 2 })).toBe('expired')
-  // So is a call that claims to have seen more commands than there have been.
+  // A call is also refused if it claims to have seen more commands than there have been.
   expect(callAs('a', { sequence: 4, since: 99 })).toBe('expired')
 })
 

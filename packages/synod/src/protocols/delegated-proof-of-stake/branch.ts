@@ -15,8 +15,12 @@ import { electedSchedule } from './election.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 // Derives the state of a branch block by block: who may produce, which blocks are irreversible, and whom the
-// stakeholders have elected. A "choice" is a stakeholder's vote for producers. The "office" is the part of the state
-// that holds the current schedule of producers and their confirmations.
+// stakeholders have elected. Time is divided into slots, in which the producers take turns. A `Branch` has these parts:
+//
+// - The "agreement" counts the producers' confirmations, and has the heights that are `proposed` and `irreversible`.
+// - The "office" is the agreement together with the current `schedule` of producers, and the `next` one, if any.
+// - `choices` has each stakeholder's latest vote for producers.
+// - `barred` lists the producers that have signed two blocks for one slot (an "equivocation"). They cannot be elected.
 //
 // A block becomes irreversible in two stages. It is "proposed" once over two thirds of the producers have confirmed it,
 // and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
@@ -28,12 +32,6 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //
 // Stored chains may also have slots before `safeElectionsFrom`, which keep the election rules of earlier releases.
 // Their elections and handovers are in `earlier-rules.ts`. All later slots follow the "safe" rules in this file.
-//
-// Two fields record the last handover, and both are 0 before the first one:
-//
-// - `electedAt` is the height of the block that elected the current schedule. Every handover sets it.
-// - `term` ranks competing branches: the higher term wins. A handover sets it to the same height as `electedAt`, except
-//   that a handover under the earlier rules leaves it unchanged.
 
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
@@ -46,7 +44,12 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
   return schedule[slot % schedule.length]
 }
 
-/** The values by which the fork choice rule compares this branch with others. */
+/**
+ * The values by which a node chooses among competing branches. The higher `term` wins.
+ *
+ * `electedAt` is the height of the block that elected the current schedule, or 0 before the first handover. `term` is
+ * the same, except that a handover under the earlier rules leaves it unchanged.
+ */
 export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
   // Under the earlier rules, a handover can come before the electing block, at the height `electedAt`, is irreversible.
   // The old producers may shut down after the handover, so a longer branch must not undo it. The electing block
@@ -63,7 +66,8 @@ export function branchAfter(
 ): Branch | undefined {
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
 
-  // A schedule that was elected under the earlier rules also takes over under them.
+  // Apply the block to each part of the state. A result of undefined means that the block is invalid. A schedule that
+  // was elected under the earlier rules also takes over under them.
   const { next } = parent
   const office = next?.followsEarlierRules === true ? earlierHandover(parent, next, block) : officeAfter(parent, block)
   const choices = choicesAfter(parent.choices, block.choices, options)
@@ -142,6 +146,7 @@ function choicesAfter(
   for (const choice of included) {
     const { holder, sequence } = choice
     const hasStake = (genesis.stakes[holder] ?? 0) > 0
+    // The option `producers` is the number of seats. A vote may name at most that many candidates.
     if (!hasStake || !isPossible(choice, producers)) return undefined
 
     // A holder's votes are numbered from 1, without gaps.

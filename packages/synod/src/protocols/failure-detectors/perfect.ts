@@ -38,6 +38,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
     this.silenceMax = options.intervalMax + options.delayMax
   }
 
+  /** `incarnation` counts the starts of this process. Each start forgets all that was known about the others. */
   start(incarnation: number): void {
     this.begin(incarnation)
     this.sendHeartbeats()
@@ -45,8 +46,11 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    // A heartbeat restarts the sender's timeout, unless a later one has already arrived or the sender is suspected.
-    if (this.recordStamp(message, from) !== 'stale' && !this.suspects(from)) this.armTimeout(from)
+    // A heartbeat carries a number, its stamp. It is stale if a later one from the same sender has already arrived.
+    const isStale = this.recordStamp(message, from) === 'stale'
+    if (isStale || this.suspects(from)) return
+
+    this.armTimeout(from)
   }
 
   /** The timer is `beat` for the next heartbeat, or `silence ID` for a process that has been silent for too long. */

@@ -6,6 +6,13 @@ import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../..
 // once it knows the chosen values of that slot and all earlier ones. In every message, `decided` is the sender's last
 // decided slot. A "learner" is any member in the role of finding out what was chosen. "The paper" is Lamport's "Paxos
 // Made Simple".
+//
+// Most messages come in pairs of a request and its response:
+//
+//   election        Canvass → Support, and then Prepare → Promise (the paper's phase 1)
+//   replication     Accept → AcceptedSlots (the paper's phase 2)
+//   catching up     Learn → Chosen or InstallSnapshot
+//   lost records    AskPromise → TellPromise
 
 /**
  * A ballot identifies one attempt to lead. `round` counts the elections, like a term in Raft, and `id` is the
@@ -127,8 +134,8 @@ export interface AcceptedSlots {
  * Not in the paper: tells a candidate or leader that its ballot is too low, which saves it a timeout. `promised` is the
  * ballot to exceed.
  *
- * A member that has lost its promise in a disk failure also sends this. It names a ballot beyond any that it can have
- * promised, to make the others elect a leader with a still higher one.
+ * A member that has lost its promise in a disk failure also sends this. Its `promised` is then higher than any promise
+ * that it may have forgotten. That makes the others elect a leader whose ballot is higher still.
  */
 export interface Refused {
   readonly type: 'refused'
@@ -211,7 +218,8 @@ export interface HardState {
 
 /**
  * The state of a repair. Some of this member's records are unreadable, so it may have forgotten promises and accepted
- * values. It asks all its peers with `AskPromise`, to find upper bounds for both.
+ * values. It asks all its peers with `AskPromise`, to find an upper bound for each: `round` for the promises, and
+ * `through` for the slots of the values.
  */
 export interface Repair {
   /** The last slot in which this member may have accepted a value, as far as it knows yet. */
@@ -248,8 +256,8 @@ export interface SnapshotRecord extends HardState {
  * The first record of a journal segment. It has all persistent state except the log, so that older segments can be
  * deleted.
  *
- * A checkpoint is written ahead of any records that were still waiting for the disk. So, unlike in other records, some
- * of the values up to `decided` may be in records that follow it.
+ * A checkpoint is written ahead of any records that were still waiting for the disk. For example, it may say that slot
+ * 10 is decided, although the record with the value of slot 10 comes after it. No other type of record does that.
  */
 export interface CheckpointRecord extends HardState {
   readonly type: 'checkpoint'

@@ -2,16 +2,20 @@ import { describe, expect, test } from 'vitest'
 import { ballotOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 import { skippedRounds } from './ballot.ts'
 
-// A member that has lost its promise may demand that the cluster skip `skippedRounds` (1,000) rounds, to get past any
-// round that it may have promised. That is safe only if no candidate can be far ahead of what a quorum has on disk.
+// A member that has forgotten its promise in a disk failure must get past any round that it may have promised. So it
+// asks a quorum for their rounds, and demands that the cluster skip `skippedRounds` (1,000) more.
 //
-// So a candidate may step from round 1 to round 1,001 only after a _canvass_ for that round. It asks a quorum for their
-// `support`, and each supporter first stores round 1,000. Only then does the candidate send `prepare`.
+// That is safe only if no candidate is ever far ahead of what a quorum has on disk. The skip itself must not break this
+// rule, so a candidate goes from round 1 to round 1,001 in three steps:
+//
+// 1. It sends a `canvass`, which asks who would promise round 1,001.
+// 2. Each peer stores round 1,000, and then responds with its `support`.
+// 3. Only with the support of a quorum does the candidate send `prepare`.
 //
 // The tests play the peers of member a. `take(type)` removes and returns the messages that a has sent.
 
 describe('a step beyond skipped rounds', () => {
-  /** What a peer under repair sends to demand an election beyond the skipped rounds. */
+  /** The demand to skip rounds. It names the lowest ballot of round 1,000, which belongs to no member. */
   const demand = { type: 'refused', promised: ballotOf(skippedRounds, '') } as const
 
   test('is on the disk of a member before it supports the candidate', () => {
@@ -20,6 +24,7 @@ describe('a step beyond skipped rounds', () => {
     member.receive('b', { type: 'canvass', round: skippedRounds + 1, decided: 0 })
     member.restart()
 
+    // The restart has left only what was on the disk.
     expect(member.take('support')).toMatchObject([{ granted: true }])
     expect(member.state.promised.round).toBe(skippedRounds)
   })
@@ -28,7 +33,8 @@ describe('a step beyond skipped rounds', () => {
     const member = new OneMember(['a', 'b', 'c'])
     member.timeout('election')
 
-    // a has canvassed for round 1. c's response tells it of the skipped rounds, so b's support no longer suffices.
+    // a has canvassed for round 1. c's response tells it of the skipped rounds. b's support then completes a quorum,
+    // but b has not stored round 1,000, so a must not prepare.
     member.receive('c', { type: 'support', round: 1, granted: false, promised: demand.promised, decided: 0 })
     member.receive('b', { type: 'support', round: 1, granted: true, promised: ballotOf(0, ''), decided: 0 })
 

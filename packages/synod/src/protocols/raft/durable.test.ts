@@ -7,11 +7,16 @@ import { initialState } from './state.ts'
 // Replaying a journal yields a log that this member really had. The tests restore hand-written records.
 //
 // A journal consists of segments, and old ones are deleted. So each segment begins with a _head_: a checkpoint that
-// says where the log ended. The head describes the state in memory. Records that were still queued for the disk at that
-// time follow the head, although they are older. Such entries may even have been replaced by then.
+// says where the log ended in memory. A head is written ahead of the records that are still queued for the disk, so
+// older records may follow it. For example:
 //
-// `at(index, term)` is an entry's position. In the restored state, `compacted` is the entry after which the log begins,
-// and `repair` is set if records were lost. Entries _attach_ if the log has the entry that they continue from.
+// 1. The member gets entry 59 of term 2, and queues its record.
+// 2. A leader of term 3 replaces the entries from 58 on. That record is queued too.
+// 3. A segment begins. Its head already shows the new log, but the record from step 1 comes next, and must be ignored.
+//
+// `at(index, term)` is an entry's position. `entries` builds a record that was written in the term `inTerm`, and that
+// appends one entry for each of the `terms`. In the restored state, `compacted` is the entry after which the log
+// begins, and `repair` is set if records were lost. Entries _attach_ if the log has the entry before them.
 
 /** Restores the records, and returns where the log begins, the terms of its entries, and any repair. */
 function replay(...records: Durable[]): { compacted: unknown; terms: readonly number[]; repair: unknown } {
@@ -44,6 +49,7 @@ test('they are also ignored if their replacement has an older term, as in Figure
 })
 
 test('queued entries from before the head are restored, with the entries that follow them', () => {
+  // The queued records hold the entries 58 to 60, and lead up to the very entry that the head names.
   const restored = replay(
     head({ inTerm: 3, last: at(60, 3) }),
     entries({ inTerm: 2, after: at(57, 2), terms: [2, 2] }),
@@ -54,6 +60,7 @@ test('queued entries from before the head are restored, with the entries that fo
 })
 
 test('queued entries that are still in the log are restored if the earlier segments exist too', () => {
+  // The first head is that of the earlier segment. The entries 59 and 60 were still queued when the second was written.
   const restored = replay(
     head({ inTerm: 2, last: at(58, 2) }),
     head({ inTerm: 3, last: at(60, 3) }),

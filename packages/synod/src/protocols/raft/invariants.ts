@@ -124,6 +124,7 @@ export const logMatching: Invariant<RaftNode> = {
       Term,
       Map<Index, { readonly entry: Entry; readonly previousTerm: Term | undefined }>
     >()
+    // `visitNew` calls the function for each entry that is new in the node's log, and returns the first violation.
     const visitNew = trackNewEntries()
     return (node) =>
       visitNew(node, (index, entry) => {
@@ -271,7 +272,8 @@ interface SeenVoter {
  * 1. The node has lost a vote for itself. Its candidacy is lost with it, so that vote elects nobody.
  * 2. The node has lost a vote in, say, term 7, and its repair ends in term 6, while term 7 has no leader. The repair
  *    has then made sure that the candidate of term 7 can no longer win.
- * 3. The repair replaces the lost vote with one for the node that has already won the term.
+ * 3. The node has lost a vote, and its repair records one for the node that has already won that term. The election is
+ *    over, so the new vote cannot produce a second leader.
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
@@ -312,6 +314,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
       // Case 3: the repair has recorded a vote for the winner.
       if (hadLostVote && leaders.get(currentTerm) === votedFor) votes.delete(currentTerm)
 
+      // The check itself: the vote on the disk must equal the one that is remembered for this term, if there is one.
       const vote = votes.get(currentTerm)
       if (vote === undefined) votes.set(currentTerm, votedFor)
       if (vote === undefined || vote === votedFor) return undefined
@@ -348,8 +351,10 @@ export const durableQuorum: Invariant<RaftNode> = {
       if (index <= checkedThrough || state.role !== 'leader') return undefined
       checkedThrough = index
 
+      /** Whether the leader's entry at the index `committed` is on the disks of a quorum of this membership. */
       const isOnQuorum = ({ membership }: PlacedMembership, committed: Index): boolean => {
         const term = termAt(state, committed)
+        // A disk holds the entry if its snapshot covers the index, or if its log has the same term there.
         const holds = ({ durable: disk }: RaftNode): boolean =>
           committed < disk.compacted.index || termAt(disk, committed) === term
         // A node under repair counts too, if it may have acknowledged the entry before its disk was damaged. It does

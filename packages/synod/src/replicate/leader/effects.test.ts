@@ -2,8 +2,11 @@ import { expect, test, vi } from 'vitest'
 import { fail, hang, leaderWith } from '../../../test/fixtures/replicate/effects-leader.ts'
 import type { Perform } from './effects.ts'
 
-// Checks when a leader begins its effects, and when it aborts them. An effect is recorded when the log says that it is
-// done. The leader runs in manual time: `time.runUntil` takes the milliseconds since the start.
+// Checks when a leader begins its effects, and when it aborts them. An _effect_ is work outside the cluster, such as
+// sending a mail. The leader calls `perform` for it, and then calls `submit` to record in the log that it is done.
+//
+// `leaderWith` creates a leader whose `effects` are pending, with IDs from 1 on. `hang` never completes, and
+// `fail` throws. The leader runs in manual time: `time.runUntil` takes the milliseconds since the start.
 
 const thousand = Array.from({ length: 1000 }, (_, at) => at + 1)
 

@@ -32,7 +32,7 @@ test('the transport connects to exactly the members in the membership', async ()
   expect(c.recorder.greetings.map(({ contact }) => contact)).toContain(contactAt(a.port))
 })
 
-test('a peer that moved is reached at its new address, and the others keep their connections', async () => {
+test('a peer keeps its connection if it only gains a name, and is reached at its new address if it moves', async () => {
   const oldB = await start('b')
   const a = await start('a', { b: oldB.port })
   await eventually(() => expect(a.recorder.connections).toEqual(['b']))
@@ -42,6 +42,7 @@ test('a peer that moved is reached at its new address, and the others keep their
   const newB = await start('b')
   expect(a.transport.send('b', 'urgent', [utf8('x')])).toBe(true)
 
+  // Now b moves. `connections` has an element for each time that a peer was connected, so b appears twice.
   a.transport.reconfigure({ b: contactAt(newB.port) })
   await eventually(() => expect(a.recorder.connections).toEqual(['b', 'b']))
   expect(a.transport.send('b', 'urgent', [utf8('y')])).toBe(true)

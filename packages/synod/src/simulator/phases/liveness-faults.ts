@@ -61,11 +61,14 @@ export function imposeLastingFault<Simulated extends SimulatedNode>(
   }
 
   switch (pick(stream, ['dead', 'mute', 'deaf', 'lossy', 'partial'] as const)) {
-    case 'dead':
-      // A process that has halted is killed too, but only one that was running is restarted later.
+    case 'dead': {
+      // A member that has halted by itself still has a process, although it is not up. That process is killed too, but
+      // only a node that was up is restarted when the fault is removed.
+      const hasProcess = world.node(id).member !== undefined
       if (world.isUp(id)) context.onHeal(() => world.start(id))
-      if (world.node(id).member !== undefined) world.kill(id)
+      if (hasProcess) world.kill(id)
       return 'is dead'
+    }
     case 'mute':
       impose(linksToCore, { cut: true })
       return 'cannot send messages'

@@ -76,8 +76,11 @@ export function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
 /** Returns the plan without this node, and without everything that involves it. */
 export function withoutNode(plan: Plan, removed: NodeId): Plan {
   const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== removed)
+  // A link is named `from>to`.
   const touches = (link: string): boolean => link.split('>').includes(removed)
 
+  // A fault may name one node, the nodes that a blackout spares (`except`), or links. It is dropped if it loses its
+  // node or all of its links.
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if ('node' in fault) return fault.node === removed ? [] : [fault]
     if ('except' in fault) return [{ ...fault, except: fault.except.filter((id) => id !== removed) }]
@@ -86,19 +89,26 @@ export function withoutNode(plan: Plan, removed: NodeId): Plan {
     return links.length === 0 ? [] : [{ ...fault, links }]
   })
 
+  // An admin operation is dropped if it adds the node, or if no other node is left to receive it.
+  const errands = plan.errands.flatMap((operation) => {
+    const nodes = operation.nodes.filter((id) => id !== removed)
+    const addsNode = operation.newcomers.some(({ id }) => id === removed)
+    return nodes.length === 0 || addsNode ? [] : [{ ...operation, nodes }]
+  })
+
   return {
     ...plan,
     nodes: plan.nodes.filter((id) => id !== removed),
+    // The initial reading of each node's clock.
     skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== removed)),
     faults,
+    // `frail` is the node whose disk a strike may damage.
     ...(plan.strikes && { strikes: plan.strikes.filter(({ frail }) => frail !== removed) }),
     operations: plan.operations.filter(({ node }) => node !== removed),
-    errands: plan.errands.flatMap((operation) => {
-      const nodes = operation.nodes.filter((id) => id !== removed)
-      const addsNode = operation.newcomers.some(({ id }) => id === removed)
-      return nodes.length === 0 || addsNode ? [] : [{ ...operation, nodes }]
-    }),
+    errands,
+    // The faults of single messages.
     deviations: plan.deviations.filter(({ link }) => !touches(link)),
+    // The links, disks and state machines that are slower than the others.
     ...(plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, others) }),
   }
 }

@@ -21,16 +21,17 @@ describe('a snapshot', () => {
     cluster.puts(401, 701)
 
     // Only one chunk gets through every 800 ms. Meanwhile the leader takes four snapshots.
-    let lastSlot = -1
+    let periodOfLastChunk = -1
     cluster.onFrame = (_from, to, frame) => {
       if (to !== slow || messageIn(frame).type !== 'chunk') return true
-      const slot = Math.floor(cluster.now / 800)
-      const passes = slot !== lastSlot
-      lastSlot = slot
-      return passes
+      const period = Math.floor(cluster.now / 800)
+      const isFirstInPeriod = period !== periodOfLastChunk
+      periodOfLastChunk = period
+      return isFirstInPeriod
     }
 
     cluster.heal()
+    // A write every 5 ms keeps the leader busy for all 10 seconds, so the follower cannot wait for a quiet moment.
     new BackgroundClient(cluster).submitSeries({ first: 702, count: 2_000, interval: 5 })
 
     expect(cluster.run(10_000, () => cluster.present(slow).applied > 701)).toBe(true)

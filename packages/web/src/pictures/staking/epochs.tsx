@@ -83,6 +83,14 @@ export function Epochs({
     </span>
   )
 
+  // The arrow of a link is labeled with the share of the tip's stake that has voted for it.
+  const renderLink = ({ source, target, voters }: Link): JSX.Element => (
+    <b class="epoch-link" style={{ gridColumn: `${column(source)} / ${column(target)}` }}>
+      {Math.round(percentOf(tip?.stakes ?? {}, voters))}%
+    </b>
+  )
+  const isShown = (checkpoint: Checkpoint): boolean => column(checkpoint) > 0
+
   return (
     <div class="epochs">
       {surrounded && (
@@ -93,14 +101,7 @@ export function Epochs({
           ✗ to a rival of block {tip && heightOf(ownCheckpoint(tip), chain)}
         </b>
       )}
-      {linksIn(chain).map(
-        ({ source, target, voters }) =>
-          column(source) > 0 && (
-            <b class="epoch-link" style={{ gridColumn: `${column(source)} / ${column(target)}` }}>
-              {Math.round(percentOf(tip?.stakes ?? {}, voters))}%
-            </b>
-          ),
-      )}
+      {linksIn(chain).map((link) => isShown(link.source) && renderLink(link))}
       {checkpoints.map((checkpoint) => {
         const status = statusOf(checkpoint, tip)
         return (

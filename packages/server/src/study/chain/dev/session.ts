@@ -120,6 +120,7 @@ export class ChainSession {
 
     // `chain.pool` gives an account as it will be after its pending payments, so the new one is numbered after those.
     const order = {
+      // The chain's ID, which is that of its genesis block.
       chain: state.ledger.chain,
       from,
       to,
@@ -145,6 +146,7 @@ export class ChainSession {
   /** Starts a new node, and waits until it has caught up. If it cannot start, the session goes on without it. */
   private async join(id: NodeId): Promise<void> {
     const partitionBefore = this.partition
+    // The new node joins one side of the partition. It has caught up once it is as far as the slowest node there.
     const heightToReach = Math.min(...partitionBefore.sideForJoiners.map((peer) => this.member(peer).height))
 
     const joiner = new ChainMember(id, this.reporter)

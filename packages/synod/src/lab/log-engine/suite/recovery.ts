@@ -39,8 +39,10 @@ export class Recovery<State, Message, Durable, Node> {
 
     const areChangesComplete = (): boolean => {
       const { membership, committedMembership, leading } = this.leaderStatus()
-      // A joint membership, and a member that is still joining, are both in the middle of a change.
-      return leading && membership === committedMembership && !isJoint(membership) && membership.joining.length === 0
+      const isCommitted = membership === committedMembership
+      // A joint membership still needs the old voters, and a joining member has yet to become a voter.
+      const isMidChange = isJoint(membership) || membership.joining.length > 0
+      return leading && isCommitted && !isMidChange
     }
     assert(this.runUntil(areChangesComplete), 'liveness: membership changes must complete')
 
@@ -63,6 +65,7 @@ export class Recovery<State, Message, Durable, Node> {
   private decideProbe(): boolean {
     const { world } = this
     let { sequence } = this.past
+    /** The number of the latest probe that a leader has accepted. Undefined until there is one. */
     let probe: number | undefined
 
     // A state machine lists a command as its origin, which is one letter, followed by its number.
