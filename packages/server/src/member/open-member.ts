@@ -41,7 +41,8 @@ export async function openMember(
   // must keep running adds itself to this set. While the set is not empty, syncs run on another thread.
   const needResponsiveness = new Set<object>()
 
-  // The callbacks below fill these in while `launchMember` runs.
+  // The callbacks below fill these in: `assemble` resolves `ownId`, `identify` sets `ignoredForceFlag`, and `onHalt`
+  // sets `hasHalted`.
   const ownId = withResolvers<NodeId>()
   const start = { ignoredForceFlag: false, hasHalted: false }
 
@@ -55,6 +56,7 @@ export async function openMember(
     directory: config.directory,
     listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
     alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
+    // The peers' addresses, as the configuration gives them.
     given: addressBookOf(config),
     electionTimeout: config.electionTimeout,
     tls,
@@ -105,6 +107,7 @@ export async function openMember(
     traffic: running.peers,
     meters: metersOf(member, applyMeters, running.disk),
     halt: (reason) => running.enter(() => member.halt(reason)),
+    // `graceMs` limits the handover of leadership. The caller resolves `drained` when no client is waiting any more.
     close: async (graceMs, drained) => {
       if (graceMs > 0) await handOver(running, config, graceMs, drained, log)
       await drained

@@ -31,9 +31,11 @@ export function writeRestoredFiles(
   done: (error: DiskError | undefined) => void,
 ): void {
   const { codec, restored: journalBeginningOf } = engines[engine]
-  // Each consensus engine defines how a restored member's journal begins. Only some need the state's digest for that,
-  // so it is computed on demand.
+  // The restored state counts as a snapshot at log index 1. Each consensus engine defines the journal's first record,
+  // which refers to that snapshot. Only some engines need the state's digest for that, so it is computed on demand.
   const beginning = journalBeginningOf(restoredSnapshot(membership), () => digestOf(state))
+
+  // Peers recognize a data directory by its random disk ID, and so notice if a member has lost its disk.
   const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
   const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
   writeRestored({ ...beginning, ...journal, disk, checksum: nativeChecksum, identity, state: state.snapshot() }, done)

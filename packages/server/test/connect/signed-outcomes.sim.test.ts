@@ -6,10 +6,14 @@ import { rejected, unknown } from '../fixtures/ledger.ts'
 import type { Asked } from '../fixtures/mock-member.ts'
 import { connectAs } from '../fixtures/signed-journal.ts'
 
-// Goal: without signed answers, a command of a client with `signing` is `unknown` if it may have been applied, and
-// `rejected` otherwise. Method: members a to d are mocks that follow a script. Calls reach them as "questions", each
-// about a batch of commands or of queries. `answerQueries` signs an answer to the latter, including the "overview" of
-// the cluster that a client needs before it signs a command.
+// A client with `signing` trusts no single member. It signs its commands, and believes only signed answers.
+//
+// Goal: without such answers, a command fails as `Unknown` if it may have been applied, and as `Rejected` otherwise.
+// `unknown(code)` and `rejected(code)` match these errors.
+//
+// Method: members a to d are mocks that follow a script. Calls reach them as "questions", each about a batch of
+// commands or of queries. `answer` responds with a signature, and `asked.send` without one. `answerQueries` signs an
+// answer to queries, including the "overview" of the cluster that a client needs before it signs a command.
 
 test('a signed command ends as Unknown at a timeout, an abort or a close, whatever members say without a signature', async () => {
   const script: Script = (member, asked) => {
@@ -64,6 +68,7 @@ test('a client that the members have forgotten gets Unknown once, and then conti
     const { commands } = connectAs('alice')
     expect(await commands.append('first')).toBe(7)
 
+    // The cluster has moved on, and has forgotten the client. After the failure, the client begins anew.
     horizon = 100_000
     await expect(commands.append('too old')).rejects.toMatchObject(unknown('forgotten'))
     expect(await commands.append('next')).toBe(7)

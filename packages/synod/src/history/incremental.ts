@@ -25,7 +25,7 @@ export class IncrementalChecker<Operation, Result, State> {
   verdict: IncrementalVerdict = 'linearizable'
   private readonly model: Model<Operation, Result, State>
   private readonly configurationLimit: number
-  /** One checker for each partition, by the partition's name. */
+  /** One checker for each partition, by its name. A partition is an independent part of the state, such as one key. */
   private readonly checkers = new Map<string, PartChecker<Operation, Result>>()
   /** For each client with a call in flight, that call's ID and the checker of its partition. */
   private readonly inFlight = new Map<
@@ -46,7 +46,8 @@ export class IncrementalChecker<Operation, Result, State> {
       const observation = this.model.observe?.(event)
       if (observation === undefined) return this.verdict
 
-      // An observation, such as a watch event, counts as a call that is invoked and answered at the same instant.
+      // An observation, such as a watch event, counts as a call that is invoked and answered at the same instant. It
+      // belongs to no real client, so it gets the name `observer`.
       const id = this.invocations++
       const checker = this.checkerOf(observation.operation)
       return this.feedChecker(
@@ -73,6 +74,7 @@ export class IncrementalChecker<Operation, Result, State> {
     this.inFlight.delete(client)
     const { id, checker } = call
     if (event.type === 'ok') return this.feedChecker(checker, time, { type: 'ok', id, client, result: event.result })
+    // The call was rejected, or its outcome is unknown, so it has no result.
     return this.feedChecker(checker, time, { type: event.type, id, client })
   }
 

@@ -6,7 +6,11 @@ import { eventually } from '../../test/fixtures/transport/eventually.ts'
 // real disks and sockets, and their protocol only relays texts. The founding members are a, b and c.
 //
 // A joiner is any other node. By default it is an observer, which does not vote. A signer may vote. If it lost its
-// disk, it could contradict its earlier votes, so the members record which disk each signer has.
+// disk, it could contradict its earlier votes, so the members record which disk each signer has. A joiner's protocol
+// starts only once the members have _admitted_ it.
+//
+// `expectToReach(from, to)` checks that a text from one node arrives at the other. `nodesKnownTo(id)` lists the nodes
+// to which that node's protocol sends its messages.
 
 test('two joiners hear each other through the one member that is up, also after it has restarted', async () => {
   const group = await prepareGroup()

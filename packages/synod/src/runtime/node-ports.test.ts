@@ -16,6 +16,7 @@ let duringFlush: () => void
 beforeEach(() => {
   calls.length = 0
   duringFlush = () => {}
+  // The ports call the member (`host`) through a guard, which drops every call after a halt.
   const guard = new GuardedHost(() => calls.push('halted'))
   const nothing = (): void => {}
   const host: Host = {

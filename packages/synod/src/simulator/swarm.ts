@@ -80,7 +80,8 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   // Older subjects turn on fast failover by changing their settings. For all others, this is undefined.
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
 
-  // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data.
+  // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data, and the subject
+  // says how many of those it can survive.
   const mix = draws.for('swarm: mix of faults')
   const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
   const drawnFaults =
@@ -98,7 +99,8 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     : []
   const addedNodes = addedNodesOf(errands)
 
-  // 4. The special faults.
+  // 4. The special faults: a long partition, faults of the added nodes, and a period in which all disks are slow. A
+  // subject with `outages` may also get a final phase, in which a minority fails for good or all disks slow down.
   const faults = [
     ...randomFaults,
     ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),
@@ -110,6 +112,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
 
   // 5. The plan. It keeps the faults that the caller wants, and whose types the subject says that it tolerates.
   const toleratedTypes = subject.faults ?? faultTypes
+  // A bottleneck is a link, disk or state machine that is slow for the whole run.
   const hasBottlenecks = runsMembers && isWanted('bottlenecks')
   const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
@@ -156,6 +159,7 @@ function drawOutline<Simulated extends SimulatedNode, Node>(
   const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
 
   const withStrikes = size > 1 && drawHasStrikes(subject, draws, options.without ?? [])
+  // The length of the run, as a multiple of the subject's `pace`.
   const paces = withStrikes ? between(stream, 15, 45) : between(stream, 30, 120)
   const duration = options.duration ?? Math.round(subject.pace * paces)
 
@@ -193,7 +197,11 @@ function alignFaultsWithOperations<Simulated extends SimulatedNode, Node>(
 }
 
 /**
- * Generates the usual delays of the network and the disks. In half of the runs, the clocks begin at different times.
+ * Generates the usual delays of the network and the disks, in milliseconds. Each is a random distribution, and most are
+ * small fractions of `pace`, so that they do not cause timeouts by themselves. With `stragglers`, an occasional message
+ * takes `straggle` longer.
+ *
+ * In half of the runs, the clocks begin at different times (`skew`), up to almost three hours apart.
  */
 function drawTimes(
   draws: Draws,

@@ -9,11 +9,15 @@ const bytesPerDraw = 8
  * A statement or a migration that may have to run again, because SQLite has rolled back the transaction that contained
  * it. `run` notes its random numbers and its error. `repeat` gives it the same time and numbers, and expects the same
  * outcome.
+ *
+ * The _redo log_ keeps the steps of the open transaction for that purpose, up to a memory limit of `redoBytesMax`.
  */
 export class RepeatableStep<Result> {
   private readonly now: number
+  /** Whether this is one of the migrations that create a new cluster's database. It is only passed on to `work`. */
   private readonly isInitial: boolean
   private readonly work: (inputs: Inputs) => Result
+  /** The random numbers of the first run, in order. */
   private readonly draws: number[] = []
   /** The error of the first run, or undefined if that has succeeded. */
   private firstError: string | undefined

@@ -51,6 +51,7 @@ test('a call with a new field waits for the switch, while other calls continue',
     await commands.add({ title: 'during' })
     await replicas.sleep(500)
     expect((await queries.all()).map(({ priority }) => priority)).toEqual([3, 3])
+    // The gauge `switch_blocked` is 1 while the switch has to wait, also on the member with the old code.
     for (const member of ['a', 'c']) expect(replicas.replica(member).prometheusMetrics()).toMatch(/switch_blocked 1$/m)
 
     replicas.deploy('c')
@@ -60,7 +61,8 @@ test('a call with a new field waits for the switch, while other calls continue',
 })
 
 test('a member that diverges during a rollout names the deployment', async () => {
-  // The new code sets a parent, which the deployed code does not.
+  // The new code sets the column `parent`, which the deployed code does not. So once c has the new code, the same `add`
+  // gives it a different row than the others.
   const mistaken = sqlite({
     migrations,
     commands: {

@@ -42,7 +42,7 @@ export function Picture(props: PictureProps): JSX.Element {
     <Value value={lookOf(id)?.accepted} note={`in ${lookOf(id)?.acceptedIn}`} />
   )
 
-  // The height of the table on a phone, in pixels.
+  // The height of the table on a phone, in pixels: a fixed part, and 68 for each ballot. There is always space for two.
   const phoneHeight = 180 + 68 * Math.max(2, ballots.length)
 
   return (
@@ -82,7 +82,8 @@ function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHi
     return compareBallots(look?.promised ?? '', name) > 0
   }
 
-  // A ballot is lost once too few acceptors have accepted it, or still could.
+  // An acceptor that has promised a higher ballot can no longer accept this one. The ballot is lost if the acceptors
+  // that have accepted it and those that still could are together less than a quorum.
   const possibleAcceptors = record.members.filter((id) => accepted.has(id) || !hasPromisedHigher(id))
   const isLost = possibleAcceptors.length < quorums.accept
   const isChosen = accepted.size >= quorums.accept

@@ -25,6 +25,7 @@ const decisionGap = 8
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const { members } = record
+  // A relay is a message that passes a value on. Its `said` has the value, its round, and the members it came through.
   const relays = record.messages.filter((message): message is Relay => message.sent <= at && 'said' in message)
 
   const isRoomy = width > 760 && height > 130 * members.length
@@ -111,12 +112,13 @@ function Legend({ record, relays }: Pick<PictureProps, 'record'> & { readonly re
 
 /** The numbers of all f + 1 rounds. If more than `countMax` exist, a window of them that includes the current one. */
 function roundsShown(record: Recorded, at: number, countMax: number): readonly number[] {
-  // The current round is the highest that a member is in. A member increments its `round` once more when it decides, so
-  // that last increment is taken back. For a traitor that cannot be done, because it reports no decision.
+  // The current round is the highest that an honest member is in. A member increments its `round` once more when it
+  // decides, so that last increment is taken back. The traitors (`liars`) are left out, since they report no decision.
   const honest = record.members.filter((id) => !record.liars.includes(id))
   const states = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
   const current = Math.max(1, ...states.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
 
+  // For example, if 3 of 5 rounds fit, rounds 1 to 3 are shown until round 4 begins, and then rounds 2 to 4.
   const roundCount = Math.max(current, settingsOf(record).faults + 1)
   const shownCount = Math.min(countMax, roundCount)
   const lastShown = Math.max(current, shownCount)

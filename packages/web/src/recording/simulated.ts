@@ -70,6 +70,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   readonly messages: readonly Message[]
   readonly calls: readonly Call[]
   readonly story: TimedEvent[] = []
+  /** The network links that the plan cuts, over time. */
   readonly cuts: readonly Cuts[]
   isOver = false
   /** For the lens: whether the member that it is describing was down until now. */
@@ -89,13 +90,14 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private readonly hosts = new Map<NodeId, Simulated | undefined>()
 
   // What has been recorded, besides the public fields.
+  /** Each member's _samples_: one for each time that its look has changed. A sample without a look means it is down. */
   private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
   private readonly sentMessages: SentMessages
   private readonly clientCalls: ClientCalls
   private readonly deadlines: TimerDeadlines
   /** The looks of all honest members, in the order in which they occurred. The lens searches them for damage. */
   private readonly history: Seen<Shown>[] = []
-  /** The trace hash at the violation, where the simulator would have stopped. */
+  /** The hash of the run's events (its trace) at the violation, where the simulator would have stopped. */
   private finalTrace: string | undefined
 
   // What is needed to tell the story.
@@ -162,7 +164,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
    * that an invariant can see, but the pictures also need timers, votes and replication progress.
    */
   private observeEveryEvent(world: World<Simulated>): void {
-    const { onEvent: checkInvariants } = world
+    const { onEvent: simulatorHandler } = world
 
     world.onEvent = (machine) => {
       const { id, member, clock } = machine
@@ -171,11 +173,14 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       const historyLengthBefore = this.history.length
       const storyLengthBefore = this.story.length
 
-      // The simulator's own handler may call `changed`, and then the event is recorded already. To learn whether it
-      // does, remove the member's entry from `liveStates` first.
+      // Run the simulator's own handler, which checks the invariants and may call `changed`. To learn whether it has,
+      // remove the member's entry from `liveStates` first. Afterwards there are three cases:
+      //
+      // - The entry is back: `changed` has recorded a new state.
+      // - The newest sample has no look: the member is recorded as down.
+      // - Neither: the event is not recorded yet, so call `changed` here.
       this.liveStates.delete(id)
-      checkInvariants?.(machine)
-      // A call with a state puts the entry back. A call without one leaves a sample that has no look.
+      simulatorHandler?.(machine)
       const wasReported = this.liveStates.has(id) || this.samplesById.get(id)?.at(-1)?.look === undefined
       if (liveState !== undefined && !wasReported && world.isUp(id)) this.changed(id, liveState)
 
@@ -203,6 +208,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return typicalLatencyOf(this.plan)
   }
 
+  /** The Byzantine members. */
   get liars(): readonly NodeId[] {
     return this.lens.liars?.(this.plan) ?? []
   }
@@ -215,6 +221,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return this.run.violation
   }
 
+  /** The run as the text of a replay file. */
   artefact(): string {
     return writeArtefact({ plan: this.plan, violation: this.violation, trace: this.trace })
   }

@@ -15,6 +15,8 @@ import type { Shown } from './reading.ts'
 
 // Plays each lesson (a JSON file in `scenarios/`) without a browser, so that a change to a protocol cannot silently
 // make its texts untrue. Each step lists the facts that it expects, and the parts of the picture that it highlights.
+// A lesson ends with a _challenge_, in which the student makes moves, such as crashing a member, to reach a goal.
+//
 // A run's `record` holds each member's visible states (looks), and the sentences that describe the run (the story).
 
 /** A longer text pushes the picture off a phone's screen. */
@@ -123,12 +125,14 @@ describe.each(allLessons)('%s', (name, lesson) => {
   test('waiting does not solve its challenge, and its solution reaches the goal', async () => {
     const { session, player } = await openRun(`#s=${name}&challenge`)
     expect(session.notice).toBe('')
+
+    // Let four seconds pass without a move. `goalTime` is when the run reaches the goal, and undefined if it does not.
     await player.goTo(challenge.at + 4000)
     expect(player.goalTime).toBe(undefined)
 
     await session.restartChallenge(/* withSolution */ true)
 
-    // The goal must be reached, but not before the solution's last move.
+    // The goal must be reached, but not before the solution's last move. The default of -1 makes the check fail.
     const { record, goalTime = -1 } = present(session.player, 'the solution is shown')
     const lastMove = Math.max(...challenge.solution.map(([at]) => at))
     expect(goalTime, factsAt(record, record.now).join('\n')).toBeGreaterThanOrEqual(lastMove)

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { configFromCommand, member } from '../../../test/fixtures/membership/added-member-config.ts'
 
-// Goal: the command that `member add` prints gives the new member a client port that is free on its host.
+// Goal: the command that `member add` prints gives the new member a client port that is free on its host. On a host
+// of its own, the member gets the client port that all others have, or else the default, 2379. On a shared host, it
+// gets the first port after its peer port that no member uses.
 //
 // `member(id, name, peerUrls, clientUrls)` is an entry of the member list. `configFromCommand(name, peerUrl, members)`
 // builds the command for a new member beside them, and resolves its flags as `start` does.

@@ -23,6 +23,7 @@ export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): voi
 
   const checkPassword = (): void => {
     if (call.cancelled) return
+    // After a restart or a repair, the member may lack a change to the users until it has caught up.
     if (!etcd.member.knowsPermissions) return refuse(call, etcd.access.unknownPermissions())
 
     const { users } = etcd.member.store
@@ -43,6 +44,7 @@ export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): voi
     })
   }
 
+  // Catch up with the cluster first, so that the password is checked against the current users.
   if (acceptsStale(call)) tryToCatchUp(etcd.member, checkPassword)
   else if (etcd.member.isLearner) refuse(call, notForLearners)
   else readLinearizable(etcd.member, call, checkPassword)

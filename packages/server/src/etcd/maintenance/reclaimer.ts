@@ -1,7 +1,7 @@
 import type { LocalMember } from '../local-member.ts'
 import type { QuotaUsage } from './quota-usage.ts'
 
-/** A page holds up to 1,024 revisions. */
+/** The store keeps its revisions in pages of up to 1,024. A step frees only a few, because it blocks all requests. */
 const pagesPerStep = 2
 
 /**
@@ -33,7 +33,10 @@ export class Reclaimer {
 
   private step(): void {
     const { store } = this.member
-    // `measure` and `reclaim` each return true if they have more to do.
+    // `measure` and `reclaim` each do one step of work, and return true if they have more to do.
+    //
+    // 1. Measuring comes first. Nothing is freed until it has finished, because that would change what it measures.
+    // 2. Then pages are freed. While the log is pinned, `reclaim` can make no progress, so the steps stop.
     const hasMore = this.usage.measure() || (store.reclaim(pagesPerStep) && !store.log.pinned)
     this.nextStep = hasMore ? setImmediate(() => this.step()) : undefined
   }

@@ -31,6 +31,9 @@ interface Bucket {
 /**
  * Enforces `--user-rate-limit` with a token bucket for each user without the root role. A request takes one token, and
  * a bucket holds one second's worth.
+ *
+ * As for any `Monitor`, the server calls `calls` or `streams` at startup, once for each kind of RPC. They return the
+ * function that runs at the beginning of each such call, or undefined if the RPC is not limited.
  */
 export class UserRateLimit implements Monitor {
   private readonly etcd: Parts
@@ -73,6 +76,7 @@ export class UserRateLimit implements Monitor {
     const user = userOf(this.etcd.access, call)
     if (user === undefined) return undefined
 
+    // `store.users` is the whole state of authentication, and `users` within it is a map by name.
     const roles = this.etcd.member.store.users.users.get(user)?.roles
     return roles === undefined || roles.includes(rootName) ? undefined : user
   }
@@ -87,6 +91,7 @@ export class UserRateLimit implements Monitor {
 
     // The bucket has just been refilled, so its time is the current one.
     const now = bucket.at
+    // A warning can report how long a request took, but this one has not run.
     const noDuration = undefined
     this.warning.warn(now, noDuration, () => ({ client: call.peer, user, method: methodOf(call) }))
 

@@ -11,6 +11,7 @@ import type { WriteScheduler } from '../http2/write-scheduler.ts'
 
 /** What the connections of one gRPC server share. The server implements it, and passes itself to each connection. */
 export interface ServerContext {
+  /** Finds the handler for a call's path. */
   readonly routes: Routes
   readonly limits: Required<Limits>
   /** Bounds the memory for large messages in transit. */
@@ -22,10 +23,11 @@ export interface ServerContext {
   /** Decides which calls to refuse because the server has no time for them. */
   readonly overload: Overload
   readonly log: Logger
+  /** The server's statistics, which the connections add to. */
   readonly counts: Counts
-  /** The buffered bytes of all requests that are incomplete or not yet handled. Its limit is `partialBytesInAllMax`. */
+  /** The buffered bytes of all requests that are incomplete or not yet handled. See `limits.partialBytesInAllMax`. */
   partialBytes: number
-  /** The estimated memory of the open calls of all connections. Its limit is `openCallBytesMax`. */
+  /** The estimated memory of the open calls of all connections. See `limits.openCallBytesMax`. */
   openCallBytes: number
   /** Called when a connection is lost. */
   closed(socket: Socket): void

@@ -4,7 +4,7 @@ import { BenOr, defaultBenOrOptions, type Durable } from '../../protocols/ben-or
 import { benOrModel, type BenOrBounds } from './ben-or-model.ts'
 
 // Goal: within small bounds, no order of events or sequence of coin tosses violates a property. Method: model-check the
-// production class, and then a variant that omits one rule.
+// production class, and then two buggy variants, which show that the search can find a violation.
 //
 // A finding of the kind `always` is a violation. The other findings are goals that the search has reached.
 
@@ -52,13 +52,14 @@ class Forgetful extends BenOr {
 
   override start(): void {
     super.start()
-    // `propose` sets the node's input, and is unrelated to the proposals above. It is ignored if the node has restored
-    // a vote of its own (`said`), so in effect all nodes begin with 1.
+    // `propose` sets the node's input, and is unrelated to the proposals above. `said` lists the node's own votes. If
+    // it has none yet, it begins with 1. Otherwise it has already begun, and `propose` ignores the 0.
     this.propose(this.state.said.length === 0 ? 1 : 0)
   }
 }
 
 test('forgetting a proposal at a restart is detected', () => {
+  // `make` replaces the function with which the model creates its nodes.
   const make = (env: ConstructorParameters<typeof BenOr>[0]): BenOr =>
     new Forgetful(env, ['a', 'b'], { ...defaultBenOrOptions, f: 0 })
 
@@ -86,7 +87,7 @@ test('deciding 0 although all nodes have the input 1 is detected', () => {
   expect(findings.find(({ kind }) => kind === 'always')?.property).toMatch(/^validity/)
 })
 
-test.each([0, small.participants])('the correct protocol decides the common input if %i nodes begin with 1', (ones) => {
+test.each([0, small.participants])('the correct protocol violates no property if %i nodes begin with 1', (ones) => {
   const { findings, complete } = explore({ ones })
 
   expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])

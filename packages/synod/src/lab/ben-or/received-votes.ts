@@ -2,9 +2,11 @@ import type { NodeId } from '../../core/index.ts'
 import type { Bit, Choice, Decided, Exchange, Vote } from '../../protocols/ben-or/index.ts'
 
 /**
- * What one node of Ben-Or's randomized consensus has received, as its referee records it: the votes in each exchange of
- * each round, and the announcements of decisions. Only a sender's first vote in an exchange counts, and only its first
- * announcement.
+ * The votes and the announcements of decisions that one node of Ben-Or's randomized consensus has received. The node's
+ * referee, which checks its steps in a simulation, keeps this record.
+ *
+ * A round consists of several _exchanges_, such as `report` and `proposal`, and each node has one vote in each. Only a
+ * sender's first vote in an exchange counts, and only its first announcement.
  */
 export class ReceivedVotes {
   /** Each sender's vote, by `exchangeKey`. */

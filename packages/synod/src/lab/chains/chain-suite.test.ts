@@ -15,6 +15,9 @@ import type { ChainWorld } from './chain-world.ts'
 
 // Goal: check the guarantees that all blockchains share, whatever their fork choice rule. Method: a random sequence of
 // payments, partitions and power failures, with all checks after each step.
+//
+// Each node has a `tree` of the blocks that it knows. Its chain (`applied`) is the branch that ends at `chain.head`,
+// and its `ledger` has the balances after that block. It builds new blocks from its pool of pending payments.
 
 const ids: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const reward = 50
@@ -26,7 +29,10 @@ interface Played {
   readonly payments: number
 }
 
-/** Checks each node's ledger. `ledgers` keeps the ledger after each block, from the first node that reached it. */
+/**
+ * Checks each node's ledger. Nodes that have the same head must have the same ledger, even if one of them got there by
+ * undoing another branch. So `ledgers` keeps the first ledger that was seen for each head, as text.
+ */
 function checkLedgers<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B extends ChainBlock, V>(
   world: ChainWorld<P, M, D, B, V>,
   ledgers: Map<string, string>,
@@ -104,6 +110,7 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
   world.heal()
   for (let step = 0; step < 30; step++) grow(present(ids[step % ids.length], 'there are four nodes'))
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size, 'all agree in the end').toBe(1)
+  // All nodes are honest, so none may have received a block that it had to mark as invalid.
   for (const { state } of world.nodes) expect(state.tree.invalid, 'a block from the pool is valid').toEqual({})
 
   const blocks = world.nodes.flatMap(({ state }) => Object.values(state.tree.entries).map(({ block }) => block))

@@ -81,6 +81,8 @@ function play<State, Message>(
   const settings = settingsOf(description, plan)
 
   const interruptions = new Interruptions(plan, stage.world)
+  // The Byzantine nodes, also called traitors, note in `forgeries` which of their messages are invalid. `checks` looks
+  // that up, instead of trusting the algorithm's own validation.
   const forgeries = new Forgeries<Message>()
   const checks = new RoundChecks(stage, { nodes, liars: settings.liars, rules, forgeries })
   const stream = stage.world.draws.for('traitors')
@@ -93,12 +95,14 @@ function play<State, Message>(
       codec,
       make: (env) => nodeFactory.make(env),
       inputs: { propose: (random) => pick(random, values) },
-      // The nodes that must make progress after the faults have ended: all honest ones that are running.
+      // The nodes that must make progress after the faults have ended: all honest ones that are running. `settled`
+      // below defines progress.
       quorum: 'all that work',
       liars: () => settings.liars,
       invariants: runInvariants(description, settings, interruptions),
+      // The coverage goals, which some runs must reach.
       situations: lockStepSituations(description, settings, forgeries),
-      // Those nodes have made progress once each of them has decided, or was interrupted.
+      // The `working` nodes have made progress once each of them has decided, or was interrupted.
       settled: (working) => working.every(({ id, decided }) => decided.length > 0 || interruptions.nodes.has(id)),
     },
     prepareReferees(nodes, settings, stage),
@@ -115,7 +119,10 @@ function play<State, Message>(
   })
 }
 
-/** Returns a function that creates a node's referees. A Byzantine node has none, because it may do anything. */
+/**
+ * Returns a function that creates a node's two referees. One checks its rounds, and the other that it remembers its
+ * decision after a restart. A Byzantine node has none, because it may do anything.
+ */
 function prepareReferees<State, Message>(
   nodes: readonly NodeId[],
   settings: LockStepSettings,
@@ -156,6 +163,7 @@ function timelySubmit<State, Message>(
     if (!isInTime || !isItsTurn) return answer('rejected')
 
     if (areConnected(stage)) {
+      // From now on, a crash or a pause makes a node count as faulty.
       interruptions.begin()
       return originalSubmit(id, client, operation, answer)
     }

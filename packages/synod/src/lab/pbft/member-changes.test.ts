@@ -6,7 +6,10 @@ import { canVerify, newestOf, toleratesFaulty } from './member-changes.ts'
 
 // Otherwise the simulation would mistake a removal for an unexplained halt.
 test('of two replicas that have executed equally far, the one in the later configuration is the newest', () => {
-  /** A replica that has executed 312 requests. A configuration is one set of voters, and they are numbered in order. */
+  /**
+   * A replica that has executed 312 requests: 300 that were compacted, and 12 that are still in its log. A
+   * configuration is one set of voters, and configurations are numbered in order.
+   */
   const replica = (configuration: number): { state: PbftState } => {
     const state = { compacted: 300, log: Array.from({ length: 12 }), membership: { voters: ['a', 'b', 'c'] } }
     return { state: { ...state, configuration } as unknown as PbftState }
@@ -26,7 +29,7 @@ test('with seven voters of which two are faulty, a faulty one may be removed, bu
     return toleratesFaulty(staying, voters, faulty)
   }
 
-  // The six voters that stay tolerate only one faulty voter.
+  // With two faulty voters, more than four honest ones must stay. Removing b leaves five, and removing d only four.
   expect(mayRemove('b')).toBe(true)
   expect(mayRemove('d')).toBe(false)
 })

@@ -43,7 +43,9 @@ export function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step
     ...voters.map((voter) => fires(voter, 'lease')),
     fires(candidate),
     ...voters.map((voter) => gets(voter, 'requestVote', candidate)),
+    // Deliver the pre-votes, and then the candidate's real vote for itself. Both have the type `vote`.
     { each: [`${candidate} receives `, '"type":"vote"'] },
+    // Lose the Pre-Vote messages that are left, such as the requests to servers that are not among `voters`.
     { each: [' is lost', '"preVote":true'] },
   ]
 }

@@ -65,12 +65,14 @@ export class RunApplier {
 
     // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
     const commandText = ''
+    // `once` calls the function, and stores its outcome for later attempts of the call.
     const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
     this.parts.observer?.concluded?.(subject, outcome)
   }
 
   /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */
   private applyTimerRun(entry: Entry, run: RunOperation, subject: TimerSubject): void {
+    // `sum` is a hash of the timer's command. It tells the timer from a replacement with the same name and time.
     const timer = this.state.system.timers.pending.get(subject.name)
     if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
 
@@ -84,15 +86,19 @@ export class RunApplier {
     if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
     if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
 
-    // Replaying fails only if this member's state or library differs from the leader's. The members then vote on
-    // the run's outcome.
     const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
     const place = { index: entry.index, version: this.state.version }
+    // The storage reads the current command's flags from `inForce`. A run gets the default ones.
     this.state.inForce.command = usualCommandRules
+
+    // `attemptChange` makes the writes tentatively. If they are rejected, it rolls them back and returns the error.
+    // That happens only if a member's state or library differs from the leader's, and the members then vote on whether
+    // the run counts as applied or as rejected.
     const failure = this.runner.attemptChange(place, () => recorder.replay(run.writes, inputs))
     if (failure !== undefined) return failure
 
-    // The replay is accepted. The command itself may still have thrown on the leader, which the run records.
+    // The replay is accepted. The command itself may still have thrown on the leader, which the run records. If not,
+    // commit the writes, together with the effects and whatever else the command has requested.
     const outcome = parseOutcome(run.outcome)
     if (outcome.type === 'thrown') this.state.storage.rollback()
     else this.runner.commit(run.time, run.effects.map(decodeValue), run.requested)

@@ -16,14 +16,16 @@ import { writtenAnswerMax } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 
 /**
- * How the tables that store these texts, one for idempotency keys and one for clients, finish a call. Either method may
- * throw `Postponed`, which means that nothing has changed, and that the call will be attempted again.
+ * The two ways to finish a call. The tables that store these texts, one for idempotency keys and one for clients, look
+ * the call up and then use one of them. Either method may throw `Postponed`, which means that nothing has changed, and
+ * that the call will be attempted again.
  */
 export interface Attempt {
   /** Runs the command of a call that has no outcome yet. */
   apply(): Outcome
   /**
-   * Finishes the call with a stored outcome or a refusal. It still counts as a command. Returns the outcome to report.
+   * Finishes the call with a stored outcome or a refusal, without running its command. The state's count of commands
+   * still goes up. Returns the outcome to report.
    */
   conclude(outcome: Outcome): Outcome
 }

@@ -4,8 +4,11 @@ import { noActivation } from './activation.ts'
 import type { Rules } from './messages.ts'
 import type { Node } from './node.ts'
 
-// A chain that a release before 0.2.0 began switches to the safe election rules at its _activation slot_,
-// `state.safeElectionsFrom`. The blocks do not show that slot, so the nodes report it to each other.
+// Releases before 0.2.0 had unsafe rules for electing block producers. A chain that began with those rules switches to
+// the safe ones at its _activation slot_. That slot is 0 for a new chain, and `noActivation` if no switch is planned.
+//
+// `options.safeElectionsFrom` is the slot that the operator has asked for, if any, and `state.safeElectionsFrom` is the
+// one in force. The blocks do not show that slot, so the nodes report it to each other.
 
 /**
  * Tells the peers our activation slot, unless it is 0. A peer with an empty journal assumes 0, which would be wrong.
@@ -23,6 +26,7 @@ export function reportRules(node: Node): void {
  * node. `state.dissenters` lists those that have.
  */
 export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
+  // Only a report that contradicts this node's assumption of a new chain counts, and only from an initial producer.
   const { schedule } = options.genesis
   const usesDefault = options.safeElectionsFrom === undefined && state.safeElectionsFrom === 0
   const peerAgrees = safeElectionsFrom === 0

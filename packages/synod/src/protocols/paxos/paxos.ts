@@ -26,14 +26,16 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
     this.quorums = quorumsOf(options, nodes.length)
   }
 
+  /** Applies one record from the disk to the state. After a restart, this is called for each record before `start`. */
   restore(record: Durable): void {
     fold(this.state, record)
   }
 
   start(): void {
     const { chosen, accepted } = this.state
-    // If the outcome is known, report it again, as index 1 like the first time. A node that has accepted a value but
-    // does not know the outcome sets a timer, and finds out with a ballot of its own if nobody tells it.
+    // If the outcome is known, report it again. `decide` takes a log index, which is always 1 for the single decision.
+    // A node that has accepted a value but does not know the outcome sets a timer. If nobody tells it the outcome, it
+    // then finds out with a ballot of its own.
     if (chosen !== undefined) this.env.decide(1, chosen.ballot.round, chosen.value)
     else if (accepted !== undefined) armRetry(this)
   }
@@ -76,6 +78,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
     const isRequest = type === 'wish' || type === 'prepare' || type === 'accept'
     if (chosen === undefined || !isRequest) return
 
+    // Unlike `send`, `sendAhead` does not wait for the disk. That is safe, because this message promises nothing.
     this.env.sendAhead(from, { type: 'chosen', ...chosen })
   }
 }

@@ -14,7 +14,8 @@ import { readBackup, writeBackup } from '../backup/backup-file.ts'
 
 /** Saves the machine's state, which must be the one after the entry at `index`. */
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
-  // Both of these are set only if the storage keeps its own files.
+  // Both of these are set only if the storage keeps its own files. `stored` is the member's interface for saving the
+  // state to those `files`.
   const { stored } = machine
   const { files } = machine.state.storage
 
@@ -22,8 +23,11 @@ export async function keepState(directory: string, index: Index, machine: Replic
   if (stored === undefined || files === undefined)
     return writeBackup(join(directory, `diverged-${index}`), async () => machine.snapshot())
 
-  // A storage with its own files, such as SQLite, only has to save its latest commands. The files are then synced
-  // directly. The usual way, `stored.sync`, would never call back, because the member has halted.
+  // A storage with its own files, such as SQLite, only has to save its latest commands. After a restart, the files may
+  // already be ahead of `index`, and the index that they record must not go back.
+  //
+  // The files are then synced directly. The usual way, `stored.sync`, would never call back, because the member has
+  // halted.
   stored.save(Math.max(index, stored.index))
   await promisify(files.sync.bind(files))()
 }
@@ -31,6 +35,8 @@ export async function keepState(directory: string, index: Index, machine: Replic
 /**
  * Loads the newest file that `keepState` has written, unless the machine is already that far. `machineIndex` is the log
  * index that the machine's state has now. Returns the index that it has afterward.
+ *
+ * `install` begins to replace the machine's state, and returns a sink that takes the bytes of the new one.
  */
 export async function loadKeptState(
   directory: string,

@@ -18,11 +18,20 @@ const version = 1
 /** The checksum and the length before a record's JSON text. */
 const recordHeaderBytes = 8
 
-/** The member's disk ID, the last command before those that the file covers, and checksums of the user's code. */
+/**
+ * The member's disk ID, and checksums of the user's code. Commands are numbered in order, and the file covers those
+ * above the number `after`.
+ */
 type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
 /** One rejected command, with the error that `apply` has thrown. */
 type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
-/** The file covers the commands up to `through`. The other two store the fields of `OutcomeFile` with those names. */
+/**
+ * The file covers the commands up to the number `through`.
+ *
+ * The members vote on rejected commands. `overruled` is a command on which the majority has chosen the opposite of this
+ * member's outcome. `overruledAt` is the log index at which the member last had to give up its state, for example for
+ * that reason. Each is 0 if there is none.
+ */
 type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
 /** Records have no tag, so their types are told apart by their fields. */
 export type FileRecord = HeadRecord | RejectionRecord | ProgressRecord

@@ -12,9 +12,11 @@ import { suspendOrResume } from './timer-suspension.ts'
 interface TimersParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'submit' | 'isUnreachable'>
   readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules' | 'version'>
+  /** `current.fire(count)` runs the commands of up to `count` due timers, and returns whether that has succeeded. */
   readonly execution: Pick<ExecutionChoice, 'current'>
   readonly code: MachineCode
   readonly clock: Pick<ClusterClock, 'read' | 'reading' | 'estimate'>
+  /** Where the member is in its life, such as catching up or serving. That decides whether it `allows.leaderWork`. */
   readonly state: ReplicaState
   readonly signals: Signals
   readonly events: Pick<Events, 'report'>
@@ -62,6 +64,7 @@ export class Timers {
     this.alarm = parts.member.alarm(() => this.advance())
   }
 
+  /** Subscribes to every change that can give the leader work. `alarm.soon` schedules a call of `advance`. */
   start(): void {
     const { state, signals, machine } = this.parts
     for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.alarm.soon)
@@ -101,6 +104,7 @@ export class Timers {
     this.seen.waiting = waiting.size
     this.awaitedTime = this.mayFire ? pending.firstTime : Infinity
 
+    // The limit of 1 is enough to learn whether any timer is due.
     if (this.neededSuspendOrResume() !== undefined || this.countDue(1) > 0) {
       void this.doDueWork()
       return

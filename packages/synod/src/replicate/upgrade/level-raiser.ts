@@ -24,12 +24,16 @@ interface LevelRaiserParts {
   >
   readonly machine: Pick<MachineState, 'level' | 'commands'>
   readonly signals: Signals
+  /** Publishes this member's metadata. The member consents there to a raise, unless it is set to be holding. */
   readonly advertisement: Pick<Advertisement, 'setHolding'>
   /** The option with which an operator prevents the automatic raise. A member that has it is said to "hold". */
   readonly holdUpgrade: boolean
   /** Whether the cluster runs PBFT, in which no single member is trusted. */
   readonly isByzantine: boolean
-  /** Whether the raise cannot wait: a cluster that was just restored would reuse effect IDs at its current level. */
+  /**
+   * Whether the raise cannot wait for unhealthy members. That is the case after a restore from a backup, when the
+   * cluster would reuse the IDs of earlier effects at its current level.
+   */
   readonly isUrgent?: () => boolean
   readonly log: Logger
 }
@@ -56,6 +60,7 @@ const unknownMemberTimeouts = 2
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
+  /** Tells which levels the members support, and which members hold. `commonLevel` is the highest that all support. */
   private readonly levels: MemberLevels
   /** Calls `advance`. */
   private readonly alarm: Alarm
@@ -146,10 +151,12 @@ export class LevelRaiser {
       return Infinity
     }
 
+    // The raise is due at once, unless some member has never started. It gets a moment to show which release it runs.
     this.possibleSince ??= member.now()
     return this.possibleSince + (this.levels.hasUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
   }
 
+  /** Submits the automatic raise. If that has no effect, the next attempt waits for an election timeout. */
   private async propose(): Promise<void> {
     const { member, machine } = this.parts
     const levelBefore = machine.level
@@ -187,6 +194,7 @@ export class LevelRaiser {
     const hasConsent = await member.waitFor(isAgreed, until)
     const failure = hasConsent ? await this.raiseToNewest() : noMajority()
 
+    // The hold returns when the last concurrent call ends.
     this.finalizeCalls--
     advertisement.setHolding(holdUpgrade && this.finalizeCalls === 0)
     return failure
@@ -213,6 +221,7 @@ export class LevelRaiser {
       log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', { level })
     else log.info('the cluster level was raised: members can no longer return to a release without it', { level })
 
+    // Calls may have been waiting for the raise.
     signals.progressed.emit()
   }
 

@@ -8,10 +8,11 @@ import type { LastingFault, SimulatedNode, Subject } from '../index.ts'
 // Checks that a healthy majority makes progress whatever state the minority is in, and that the minority reports its
 // state. The only faults are those of the _outage_, a final phase of a run in which a minority gets faults that do not
 // go away. A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy
-// member.
+// member, and the rest of the minority. A run returns the members that got these faults as `minority`.
 
 /**
- * Runs the outage in an otherwise healthy cluster of `nodes` members. Every fault must hit one, and no check may fail.
+ * Runs the outage in an otherwise healthy cluster of `nodes` members. Each fault must hit a member, and no check may
+ * fail. `subject` is the protocol under test.
  */
 function expectSurvival<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -41,7 +42,8 @@ test('a follower that cannot send reports a problem', () => {
   expectSurvival(raftSubject, 3, [{ type: 'mute', role: 'follower' }])
 })
 
-// The leader's heartbeats are acknowledged by a quorum, but one member of that quorum stores nothing.
+// The leader reaches one healthy member and the follower with the full disk. These three of five are a quorum for
+// heartbeats, so the leader seems to work. But only two of them can store entries, so it commits nothing.
 test('a leader that depends on a follower with a full disk is replaced', () => {
   const outage = [
     { type: 'partial', role: 'leader' },
@@ -52,7 +54,8 @@ test('a leader that depends on a follower with a full disk is replaced', () => {
   expectSurvival(multiPaxosSubject, 5, outage)
 })
 
-// The minority has three members. Two of them can each win an election with the other's vote, but neither can commit.
+// The two `partial` members reach each other, one healthy member and the member with the full disk. These four of seven
+// can elect either of the two. But only three of them can store entries, so neither could commit anything.
 for (let seed = 1; seed <= 40; seed++)
   test(`two members that cannot commit do not take turns as the leader, with seed ${seed}`, () => {
     const outage = [
@@ -63,8 +66,9 @@ for (let seed = 1; seed <= 40; seed++)
     expectSurvival(raftSubject, 7, outage, seed)
   })
 
-// This seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up to
-// 300 ms. Only its settings, bottlenecks and outage are kept. The second seed drives the random choices of the run.
+// The first seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up
+// to 300 ms. The test keeps its settings, slow links and outage, and removes its other faults, its admin operations
+// (`errands`) and its client operations. The seed 16 drives the random choices during the run.
 test('a distant member gets its writes through to an overloaded leader', () => {
   const drawn = drawPlan(raftSubject, 1_930_000_838)
   const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }

@@ -74,7 +74,7 @@ test("the maximum lease TTL is the same as etcd's", () => {
   expect(checkLeaseGrant(-1)).toBeUndefined()
 })
 
-test('a transaction 20,000 levels deep is rejected without overflowing the stack', () => {
+test('transactions may nest 128 levels deep, and far deeper ones are rejected without overflowing the stack', () => {
   expect(checkTxn(nestedTxn(20_001))).toBe(errors.tooManyOperations)
   expect(checkTxn(nestedTxn(128))).toBeUndefined()
   expect(checkTxn(nestedTxn(129))).toBe(errors.tooManyOperations)
@@ -96,6 +96,7 @@ test('only puts and lease grants use space, and only they are rejected when the 
   expect(takesSpace(txn([range('a')], [txn([], [put('a')])]))).toBe(true)
   expect(takesSpace(txn([remove('a')], [range('a')]))).toBe(false)
 
+  // The arguments after the request are the bytes in use and the quota. They are equal here, so the store is full.
   const quota = 100
   expect(checkQuota(put('a'), quota, quota)).toBe(errors.noSpace)
   expect(checkQuota({ type: 'leaseGrant' }, quota, quota)).toBe(errors.noSpace)
@@ -104,6 +105,7 @@ test('only puts and lease grants use space, and only they are rejected when the 
 
 test('a put costs its key, its value and 128 bytes, and a transaction costs its larger branch at every level', () => {
   const quota = 1000
+  // This put has an empty value.
   const small = put('a')
   const putBytes = 'a'.length + 128
   // The success branch has three puts, and the failure branch only one.

@@ -18,13 +18,16 @@ test('paging at one revision gives exact counts and misses nothing while others 
     const page = store.range(rangeOf(bytes(from), { rangeEnd: bytes('kez'), limit: 300, revision, keysOnly: true }))
     if (page.type === 'error') throw new Error(page.message)
 
+    // `count` ignores the limit, so it is the number of original keys from this page on.
     expect(page.count).toBe(2000 - seen.length)
     seen.push(...page.kvs.map((kv) => text(kv.key)))
     hasMore = page.more
     // Appending a zero byte gives the very next key.
     from = `${seen.at(-1)}\0`
 
-    // Between the pages, other clients add keys and delete many of those that are still to be read.
+    // Between the pages, other clients add keys among the original ones, and delete the end of the range. The first
+    // deletion begins at `key00300`, and so removes all keys that are still to be read. If a page were read at the
+    // current revision, it would miss them.
     for (let i = 0; i < 100; i++) put(`key${String(i * 7).padStart(5, '0')}x${seen.length}`)
     store.apply({ type: 'deleteRange', key: bytes(`key00${seen.length}`), rangeEnd: bytes('kez'), prevKv: false })
   }

@@ -24,6 +24,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.beginStop(leader)
     cluster.run(electionTimeout)
 
+    // The healthy follower leads, and that took only one election.
     expect(cluster.leaderId).toBe(second)
     expect(cluster.present(second).status.term).toBe(term + 1)
   })
@@ -34,6 +35,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const [follower = ''] = cluster.followers()
 
     cluster.machineOf(leader).isBlocked = true
+    // The leader's machine gets stuck when it applies this write.
     cluster.write(follower)
 
     expect(cluster.problemsDuring({ timeouts: 6 })).toEqual({ [leader]: 'the state machine is blocked' })

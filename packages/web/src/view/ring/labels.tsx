@@ -3,7 +3,11 @@ import { xy } from './geometry.ts'
 import type { Dot } from './messages.tsx'
 import { square, type Box, type Space } from './space.ts'
 
-// Names the dots (messages in flight) on the ring: with a label beside the dot if there is space, or else in the legend.
+// Names the dots (messages in flight) on the ring. A dot's name goes into a label beside it if there is space, or else
+// into the legend.
+//
+// `space` tracks which parts of the drawing are taken. A dot `isLit` if the lesson highlights it, or the student has
+// selected it. Sizes are in SVG units.
 
 /** A dot's name, in a box beside the dot. */
 export interface Label {
@@ -75,6 +79,10 @@ function legendText(dot: Dot, unexplained: readonly Dot[], dots: readonly Dot[])
   return `${dot.name} (${[...new Set(links)].join(', ')})`
 }
 
+/**
+ * Draws a label around the center of its box. The lines are 1.15 em apart. SVG places text by its baseline, so each
+ * line is moved down by 0.33 em to center it.
+ */
 export function LabelMark({ label: { dot, box, lines } }: { readonly label: Label }): JSX.Element {
   return (
     <g class="message-label" style={{ '--hue': dot.hue }} transform={`translate(${xy(box)})`}>

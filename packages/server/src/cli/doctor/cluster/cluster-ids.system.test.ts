@@ -4,8 +4,10 @@ import { clusterFindings } from './findings.ts'
 
 // If the endpoints report different cluster IDs, `synod doctor` tells from the IDs what has gone wrong.
 // `responding(2n, fields)` is the status of m2, which is healthy except for the given fields.
+//
+// A cluster ID has 16 hexadecimal digits. The first eight depend on the initial members, and the rest on the imported
+// data. So the IDs in the first test differ only in their last digit, and those in the second also in their first.
 
-// The first digits of a cluster ID depend on the initial members, and the last ones on the imported data.
 test('members that imported different data are told so, and do not count as a quorum', () => {
   const answers = [responding(1n, { clusterId: 7n }), responding(2n, { clusterId: 8n })]
 

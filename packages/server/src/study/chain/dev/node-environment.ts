@@ -14,7 +14,10 @@ export function nodeEnvironment<Env extends Sends>(
   return Object.assign(partitioned(env, reaches), boundMethodsOf(signs))
 }
 
-/** Returns the environment with both of its send methods replaced, so that they lose messages to unreachable peers. */
+/**
+ * Returns a view of the environment (an `overlay`) whose two send methods lose messages to unreachable peers. They
+ * differ in that `send` waits for the node's disk, and `sendAhead` does not.
+ */
 function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
   return overlay(env, {
     send: (to: NodeId, message: never) => {

@@ -22,7 +22,11 @@ export type RegisterSystem<State, Internal> = System<
   RegisterHistory
 >
 
-/** Builds the system of a register model: servers of one kind, and clients that each put a value and then get one. */
+/**
+ * Builds a system for the model checker, in which servers replicate a register (a single value). Each client puts a
+ * value, and then gets one. A property of the kind `always` must hold in every state, and one of the kind `sometimes`
+ * in at least one.
+ */
 export function registerSystem<State, Internal extends { readonly type: string }>(
   { clients, servers, network = 'multiset', answerCounts = 'accepted' }: RegisterBounds,
   createServer: (env: RegisterEnvironment<Internal>, self: NodeId, peers: readonly NodeId[]) => Server<State, Internal>,
@@ -51,7 +55,8 @@ export function registerSystem<State, Internal extends { readonly type: string }
         brokenHistory: (history) =>
           isLinearizable(history) ? undefined : 'no order of the operations explains the answers',
       },
-      // Some read must return a written value. Otherwise a register could be linearizable by doing nothing.
+      // Some read must return a written value, and not the initial one (`nothing`). Otherwise a register could be
+      // linearizable by never responding.
       {
         kind: 'sometimes',
         name: 'a value is read',
@@ -64,8 +69,9 @@ export function registerSystem<State, Internal extends { readonly type: string }
 const messageTypeOrder = ['put', 'get', 'putOk', 'getOk']
 
 /**
- * Compares messages in flight by sender, recipient, type and contents. One published state count depends on the order
- * in which a search tries deliveries, and this order reproduces it.
+ * Compares messages in flight by sender, recipient, type and contents. A test compares our number of states with one
+ * that the model checker Stateright has published. That search stops early, so the number depends on the order in which
+ * it tries deliveries. This order reproduces it.
  */
 export function bySourceAndDestination(
   a: Envelope<RegisterMessage<never>>,

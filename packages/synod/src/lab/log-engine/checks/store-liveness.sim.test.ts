@@ -9,8 +9,11 @@ import { raftSubject } from '../../raft/index.ts'
 // halted before that, the member can never start, and so cannot repair itself.
 
 test('no repair is demanded of an initial member that still waits to be accepted by a halted one', () => {
-  // In this seed, the truncation costs g its journal before it has accepted f's disk, so g halts. Later, blocks of f's
-  // journal become unreadable. A blackout restarts all nodes, and cuts the power of those that are not in `except`.
+  // A fault begins `at` a time and lasts `for` a while, both in milliseconds. A blackout restarts all nodes, and cuts
+  // the power of those that are not in `except`. With this seed:
+  //
+  // 1. The truncation destroys g's journal before g has accepted f's disk. g halts, so f can never start its engine.
+  // 2. Blocks of f's journal become unreadable, which would normally put f into the core.
   const nodes = ['a', 'b', 'c', 'f', 'g']
   const faults: Fault[] = [
     { type: 'truncation', at: 60, for: 2181, node: 'g' },
@@ -25,5 +28,6 @@ test('no repair is demanded of an initial member that still waits to be accepted
   const { violation, progress } = simulate(raftSubject, plan)
 
   expect(violation).toBeUndefined()
+  // f is not in the core.
   expect(progress?.core).toEqual(['a', 'b', 'c'])
 })

@@ -6,12 +6,17 @@ import { isSnapshotChunk, pbftStateOf, startPbftCluster } from '../../../../test
 // Goal: a PBFT member believes a snapshot or a refusal only if f + 1 peers agree on it.
 // Method: four complete members, so f is 1. Their state machine is a list of numbers. `putsAt(id, from, to)` appends a
 // range at a member, and `read(id)` returns the list. `agree()` runs until all members have the same list.
+//
+// To make a member Byzantine, the tests edit its PBFT state. There, `snapshot` describes the snapshot that it offers to
+// its peers, and `log` has the entries after the number `compacted`. A newer snapshot waits in `taken` until peers have
+// attested to its digest.
 
 test('a member that was down for a long time gets a snapshot that its peers attest to', () => {
   const cluster = startPbftCluster()
   cluster.putsAt('b', 1, 5)
   cluster.kill('d')
   cluster.putsAt('b', 6, 150)
+  // The entries that d needs next are gone from the log, so only a snapshot can bring it up to date.
   expect(cluster.member('b')?.status.compacted).toBeGreaterThan(10)
 
   cluster.start('d')
@@ -24,7 +29,7 @@ test('a member that was down for a long time gets a snapshot that its peers atte
 test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   const cluster = startPbftCluster()
   cluster.putsAt('d', 1, 5)
-  // Decisions are written after a short delay.
+  // Decisions are written to disk after a short delay. Wait for that, so that d still has 1 to 5 after its restart.
   cluster.run(100)
   cluster.kill('d')
 
@@ -32,8 +37,8 @@ test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   cluster.machines.get('b')?.operations.push(666)
   cluster.putsAt('a', 6, 120)
 
-  // A snapshot waits in `taken` until peers attest to it, which none does for b's corrupt one. Make b adopt it anyway:
-  // b offers that snapshot from now on, and discards the log entries that it covers, up to the number `through`.
+  // No peer attests to b's corrupt snapshot, so it is still in `taken`. Make b adopt it anyway: b offers that snapshot
+  // from now on, and discards the log entries that it covers, up to the number `through`.
   const stateOfB = pbftStateOf(cluster, 'b')
   const { snapshot, through } = present(stateOfB.taken.at(-1), 'b has written a snapshot')
   stateOfB.log.splice(0, through - stateOfB.compacted)
@@ -76,7 +81,7 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
   expect(cluster.logs.filter((line) => line.includes('a fetched snapshot is damaged'))).not.toEqual([])
 })
 
-test('it takes two of four peers to convince a member that it was removed or has lost its disk', () => {
+test('it takes two of four peers to convince a member that it has lost its disk', () => {
   const cluster = startPbftCluster()
   expect(cluster.put('a', 1)).toBe(1)
   const refusal = { code: 'lost-disk', message: 'another disk' } as const

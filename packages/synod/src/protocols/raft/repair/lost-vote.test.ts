@@ -5,7 +5,11 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { Durable } from '../messages.ts'
 
 // A member never votes twice in a term, even if the record of its first vote is unreadable. Every journal record
-// repeats the term and vote, and a `hardState` record has only those. `voteRequest` comes with a better log than b's.
+// repeats the term and vote, and a `hardState` record has only those. `voteRequest` comes with a better log than b's,
+// so only an earlier vote can be a reason to refuse it.
+//
+// A member with an unreadable record _repairs_ itself: it asks its peers for their terms and last indexes, which they
+// send in `tellTerm`, and catches up with a leader.
 
 describe('a member that cannot read the record of its vote', () => {
   test('does not vote again in a term whose vote a later record repeats', () => {
@@ -38,6 +42,7 @@ describe('a member that cannot read the record of its vote', () => {
     b.receive({ type: 'appendEntries', term: 2, ...heartbeat }, 'a')
     expect(b.status).toMatchObject({ repairing: false, term: 2, leader: 'a' })
 
+    // c asks for a vote in the same term, with a better log than b's.
     b.receive({ type: 'requestVote', term: 2, lastLogIndex: 5, lastLogTerm: 1, preVote: false, transfer: false }, 'c')
     world.deliver()
     expect(world.sent('vote')).toMatchObject([{ from: 'b', to: 'c', granted: false }])

@@ -28,7 +28,8 @@ const lingerMs = 200
 
 /**
  * The transport of an ordinary `connect()` client. It sends the calls to the member that its `Router` has chosen, and
- * repeats them until they have an outcome or time out. Each sending of a call is an _attempt_.
+ * repeats them until they have an outcome or time out. Each sending of a call is an _attempt_, and a `Link` is the
+ * connection to one member.
  *
  * There are three kinds of call:
  *
@@ -47,7 +48,7 @@ const lingerMs = 200
 export class Dispatcher implements Transport {
   private readonly router: Router
   private readonly timeout: number
-  /** All unfinished calls, in the order of their deadlines. */
+  /** All unfinished calls, in the order of their deadlines (`call.until`). */
   private readonly calls = new Set<Call>()
   private readonly queues = new CallQueues()
   /** Subscriptions that wait for a connection. */
@@ -138,6 +139,10 @@ export class Dispatcher implements Transport {
     else this.timer.ref()
   }
 
+  /**
+   * Sends from the three queues. `urgent` has the position calls, and the commands that were sent before. `commands`
+   * has only new commands.
+   */
   private sendQueued(link: Link): void {
     const { queues } = this
 
@@ -182,6 +187,7 @@ export class Dispatcher implements Transport {
     for (const call of queue) {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
+      // A call waits for the position calls that began before it, or the new subscriptions might miss its events.
       // Urgent calls are exempt, because the position calls themselves are among them.
       if (queue !== this.queues.urgent && this.queues.beganAfterPositionCall(call)) return
 
@@ -213,13 +219,16 @@ export class Dispatcher implements Transport {
       call.sequence = this.sequences.begin()
     }
 
-    // Members forget a client after a while. `since` lets them still tell whether they may have applied this command:
-    // it promises that no attempt was applied before the cluster had applied that many commands. While no attempt is in
-    // doubt, the member's latest count (`link.commands`) is such a number. Afterwards `since` must stay as it is, or
-    // members that have forgotten this client would apply the command a second time.
+    // Members forget a client after a while, and then cannot recognize its repeated commands. So a request promises
+    // that no attempt was applied among the cluster's first `since` commands. A member that has forgotten any client
+    // after that point refuses the request, instead of perhaps applying it twice.
+    //
+    // While no attempt is in doubt, the promise holds for the member's latest count of commands, `link.commands`. Once
+    // an attempt is in doubt, `since` must stay as it is.
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call
+    // `lowest` is the oldest unfinished command's number. The members may discard the outcomes of those before it.
     const { lowest } = this.sequences
     const timeLeft = Math.min(Math.max(0, Math.ceil(call.until - performance.now())), Number.MAX_SAFE_INTEGER)
     return { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft }
@@ -230,6 +239,8 @@ export class Dispatcher implements Transport {
     call.overdue = [...call.overdue, { link, id: call.id }]
     call.isInDoubt = true
     this.releaseAttempt(call)
+
+    // The call itself may be what blocks the members, so only a few of them may have it at once.
     if (call.overdue.length < overdueMax) this.queues.retryLater(call)
   }
 
@@ -256,7 +267,8 @@ export class Dispatcher implements Transport {
     if (hasAttemptInFlight && (mayRetry || call.intent.type === 'command')) return
     if (!mayRetry) return this.fail(call, failure)
 
-    // Give up a call that may be crashing the members.
+    // Give up a call that may be crashing the members. `noteLoss` has counted its lost connections (`losses`), and
+    // listed the leaders that were lost while they may have been running it.
     if (call.lostLeaders.length >= lostLeadersMax) return this.fail(call, abandoned())
     if (call.losses >= lossesMax) return this.fail(call, lostTooOften(failure))
 

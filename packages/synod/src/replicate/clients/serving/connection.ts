@@ -41,6 +41,8 @@ const silenceMs = {
  * The client sends a hello, and then requests with increasing IDs. Each request begins a _call_. This class checks the
  * protocol and the limits, and passes each call that may begin to `ServedCalls`, which runs it and responds.
  *
+ * A message is one line. It has a JSON `head`, and may have an encoded `value`, such as a command's input.
+ *
  * All connections of a member draw on one memory `Budget`, and `share` is this connection's part of it.
  */
 export class Connection {
@@ -112,6 +114,7 @@ export class Connection {
     if (channel.hasReceived && this.clientId !== undefined) {
       channel.hasReceived = false
       this.silentTicks = 0
+      // `commands` is the number of commands that the member has applied. The client needs it to retry safely.
       channel.send({ type: 'alive', commands: this.parts.service.commands })
     } else {
       this.silentTicks++
@@ -136,6 +139,7 @@ export class Connection {
     if (clientId === undefined) throw new Malformed('the first message must be a hello')
     if (message.type === 'ping') return
     if (message.type === 'cancel') return this.calls.cancel(message.id)
+    // The client has read this much of a stream, so the stream may send more.
     if (message.type === 'consumed') return this.calls.consumed(message.id, message.length)
 
     this.acceptNextId(message.id)
@@ -158,6 +162,8 @@ export class Connection {
     this.countBuffers()
     const { channel } = this
     const { budget } = this.parts
+    // `partialInput` is the length of the unfinished message. A rejection needs the call's ID, which is in the head, so
+    // wait until the head must be complete.
     if (channel.partialInput <= headLengthMax) return
 
     // There is no memory if the unfinished messages of the other connections have used up the limit. This connection's
@@ -174,6 +180,7 @@ export class Connection {
     this.respond('error', message.id, writeFailure(tooLarge ?? overloaded()))
   }
 
+  /** Charges the channel's unfinished input and unsent output to the memory budget. */
   private countBuffers(): void {
     if (!this.socket.destroyed) this.share.updateBuffers(this.channel)
   }
