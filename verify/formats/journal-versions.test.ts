@@ -6,7 +6,10 @@ import { importNext, nextVersion } from './next-release.ts'
 
 // Goal: a journal survives the change of its format version, and an earlier release refuses the result instead of
 // taking it for damage. Method: this release and the next one open the same virtual disk. A `Bench` is one
-// release's access to that disk: `scan` reads the journal, and `outcome` does the same but returns an error.
+// release's access to that disk. `formatted` creates an empty journal, and `opened` opens it for writing. `scan` reads
+// the journal, and `outcome` does the same but returns an error instead of throwing it.
+//
+// The next release is a second copy of this release's code, with a higher format version.
 
 const next = await importNext<typeof current>('test/fixtures/journal/journal-bench.ts')
 const refusal = {
@@ -52,6 +55,7 @@ function upgradedJournal(): Releases {
 
 /** Starts a release, and cuts the power after `operationCount` disk operations. Returns whether startup had finished. */
 function startUntilPowerCut(release: current.Bench, operationCount: number): boolean {
+  // These are the steps of `opened`, except that the disk operations which `begin` starts are left pending.
   const journal = release.journal()
   release.scan(journal)
   journal.begin(journal.epoch)
@@ -83,7 +87,7 @@ test('records keep their version when both heads of their segment are lost', () 
 
   const { segments, items } = nextRelease.scan()
 
-  // The empty checkpoint shows that neither head could be read.
+  // A head holds the segment's checkpoint, so an empty checkpoint shows that neither head could be read.
   expect(segments.at(-1)).toMatchObject({ version: nextVersion, checkpoint: new Uint8Array(0) })
   expect(current.values(items)).toEqual([1, 2, 3, 4, 5, 6])
   expect(thisRelease.outcome()).toMatchObject(refusal)

@@ -14,14 +14,16 @@ test('a removed member says that another one was added in its place, and what to
   onTestFinished(() => node.stop())
   const peerUrl = 'http://127.0.0.1:1'
   const { self } = node.config
-  // The settings of m2, which is not started. It asks m1 who is at its address now.
+  // The settings of m2, which is not started. `explainRemoval` uses them to ask m1 who is at m2's address now.
   const config = configFor('m2', {
     initialCluster: `m1=${self.peerUrl},m2=${peerUrl}`,
     initialClusterState: 'existing',
   })
+  // A `Halt` is the reason why a member stops. `explainRemoval` returns either this one or a more helpful one.
   const removed: Halt = { code: 'removed', message: 'it was removed' }
   const formerId = '00000000000000aa'
-  const explained = async (id: string): Promise<Halt> => explainRemoval(config, undefined, id, removed)
+  const noTls = undefined
+  const explained = async (removedId: string): Promise<Halt> => explainRemoval(config, noTls, removedId, removed)
 
   // Nobody has taken its place yet, so the reason stays as it is.
   expect(await explained(formerId)).toBe(removed)

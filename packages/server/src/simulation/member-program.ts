@@ -72,6 +72,7 @@ export class MemberProgram implements Program {
    */
   reinstall(backup: Backup | undefined): void {
     this.reinstallCount++
+    // The directory is on the simulated disk. No real one can be below /dev/null, so real files are never touched.
     const directory = `${devNull}/${this.config.name}-${this.reinstallCount}`
     // `state` is `--initial-cluster-state`: restored members form a new cluster, and an empty one joins an existing
     // one.
@@ -123,6 +124,7 @@ export class MemberProgram implements Program {
 
   /** Keeps the member, and returns the observer that its store will tell of every change. */
   private onMemberOpened(process: Process, member: LocalMember): StoreObserver {
+    // `site` is what all machines of the simulation share. Its `history` records each member's changes.
     const { name, site } = machineOf(process)
     const historyRecorder = site.history.observe(member)
     this.member = member

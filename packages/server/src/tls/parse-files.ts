@@ -12,6 +12,7 @@ import { readRevocations, type Revocations } from './revocation-lists.ts'
 /** Returns the contents of a file. Throws a `CommandError` that names the flag and the file. */
 export type ReadFile = (file: NamedFile) => Buffer
 
+/** Reads a certificate revocation list. Without a file, nothing is revoked. */
 export function readRevoked(file: NamedFile | undefined, read: ReadFile): Revocations {
   if (file === undefined) return new Map()
   const bytes = read(file)
@@ -22,7 +23,10 @@ export function readRevoked(file: NamedFile | undefined, read: ReadFile): Revoca
   }
 }
 
-/** Parses the CA file, whose contents are `text`, and checks that it has a usable CA. */
+/**
+ * Parses the CA file, whose contents are `text`, and checks that it has a usable CA. `checkDates` reports a certificate
+ * that is out of date. The caller decides whether it throws.
+ */
 export function readAuthorities(
   text: string,
   file: NamedFile,
@@ -83,6 +87,7 @@ export function parseCertificateFile(file: NamedFile, text: string): [X509Certif
   return [first, ...others]
 }
 
+/** Parses the private key in the file's PEM `text`. */
 export function keyIn(text: string, file: NamedFile): KeyObject {
   if (/ENCRYPTED/.test(text))
     throw fileError(file, 'is encrypted, but a server cannot ask for a password: store it unencrypted, with mode 0600')

@@ -3,9 +3,14 @@ import { authority, expectAccepted, expectRefusal } from '../fixtures/tls/peer-t
 import { connectByHost, localhost, onLocalhost, onOtherHost, tlsByHost } from '../fixtures/tls/peers-by-host.ts'
 
 // Goal: a certificate that names no member lets its holder act only as the member on one of its hosts. Method:
-// transports over real sockets. In `connectByHost(tls, known)`, `b` dials `a` with these TLS settings, and claims to be
-// on localhost. `known` has the addresses that `a` finds in its membership. `tlsByHost` gives settings with a
-// certificate that names no member, and `authority.peer(names)` with one for these members.
+// transports over real sockets.
+//
+// In `connectByHost(tls, known)`, member b dials member a with these TLS settings, and claims to be on localhost.
+// `known` says where b is according to a's membership: `onLocalhost`, or `onOtherHost`, which is 127.0.0.1. For a
+// certificate, those two are different hosts.
+//
+// `tlsByHost(fields)` gives settings whose certificate names no member, and `authority.peer(names, fields)` settings
+// whose certificate names these members. With the fields `localhost`, the certificate is valid for that host.
 
 describe('certificates that name hosts and no member, as for etcd', () => {
   test('are accepted for the member on that host', async () => {
@@ -17,7 +22,8 @@ describe('certificates that name hosts and no member, as for etcd', () => {
     const { b } = await connectByHost(authority.peer(['b']), { b: onLocalhost })
     await expectAccepted(b)
 
-    await expectRefusal(await connectByHost(authority.peer(['c'], localhost), { b: onLocalhost }), /issued to member c/)
+    const issuedToC = authority.peer(['c'], localhost)
+    await expectRefusal(await connectByHost(issuedToC, { b: onLocalhost }), /issued to member c/)
   })
 
   test('a client certificate is refused, even if it names the host of a member', async () => {
@@ -31,7 +37,8 @@ describe('certificates that name hosts and no member, as for etcd', () => {
   })
 
   test('a certificate for another host is refused, whatever address the peer claims', async () => {
-    const both = await connectByHost(tlsByHost(localhost), { b: onOtherHost })
-    await expectRefusal(both, /is not valid for 127.0.0.1, where member b is/)
+    // The certificate matches b's claim to be on localhost, but a's membership has b on another host.
+    const peers = await connectByHost(tlsByHost(localhost), { b: onOtherHost })
+    await expectRefusal(peers, /is not valid for 127.0.0.1, where member b is/)
   })
 })

@@ -2,6 +2,9 @@ import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ownModels, ownSubjects } from './registry.ts'
 
+// The registry lists the built-in protocols that the commands offer by name. A _subject_ is a system under test for
+// `synod simulate`, and a _model_ is one for `synod explore`.
+
 const subjectNames = ownSubjects.map(({ subject }) => subject.name)
 
 test('the registry has a subject with the name of each folder in protocols/', () => {

@@ -8,11 +8,15 @@ import type { Database } from './database.ts'
 
 // Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
 //
-// A store applies many commands in one SQLite transaction, which `save(store, index)` commits. `open` starts one at
-// version 1, with a table `t` whose unique column `v` is listed by `values`. `followedBy(sql)` is a machine whose
-// version 2 adds that migration: `store.migrate(2, …)` upgrades to it, and `store.reset(2)` starts afresh at it.
+// A store applies many commands in one SQLite transaction. The fixture provides:
 //
-// `run` applies SQL as a command, `perform` applies a function, and `tentatively` keeps any change unless it throws.
+// - `open(folder(), machine)` opens a store in a temporary folder, at version 1. It has a table `t` with a unique
+//   column `v`, which `values` lists.
+// - `followedBy(sql)` is a machine whose version 2 adds that migration. `store.migrate(2, …)` upgrades to that version,
+//   and `store.reset(2)` starts afresh at it.
+// - `run` applies SQL as a command, and `perform` a function. `tentatively` keeps any change unless it throws.
+// - `save(store, index)` commits the transaction, as of that log index. `sumOf` returns the database's checksum.
+// - `context` gives a command a fixed time and a fixed random number.
 
 const largest = 2n ** 63n - 1n
 /** Creates a table whose IDs come from a sequence. The sequence is exhausted once it reaches `largest`. */

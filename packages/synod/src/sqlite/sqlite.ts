@@ -40,7 +40,10 @@ export interface SqliteMachine<Command, Result, Effect = never> extends StorageM
   readonly migrations: readonly string[]
 }
 
-/** The code for one version of a machine. `source` is its text, from which members compute a checksum to compare. */
+/**
+ * The code for one version of a machine: its `version` and its `apply`. `source` is the text of that code, from which
+ * members compute a checksum to compare.
+ */
 type DefinitionWithSource = Definition & { readonly source: string }
 
 /**
@@ -59,7 +62,14 @@ export function sqlite<Command, Result, Effect = never, OldResult = never, OldEf
   options: SqliteOptions<Command, Result, Effect, OldResult, OldEffect>,
 ): SqliteMachine<Command, Result | OldResult, Effect | OldEffect>
 // The next overload must stay the last one, because TypeScript explains a wrong call only in terms of the last
-// overload.
+// overload. Its type parameters are all inferred from the options:
+//
+// - `Commands` and `Queries` are the user's functions, by name. `CommandIn`, `AnswerIn` and `EffectIn` extract the
+//   types of the commands, of their results, and of their effects.
+// - `Inputs` are the schemas that validate inputs, and `Internal` names the functions that clients cannot call.
+// - The `Old…` types are those of `previous`.
+//
+// `Declares<ApiOf<…>>` attaches all this to the result, so that `replicate` and `connect` can offer typed methods.
 /**
  * Creates a machine with declared commands and queries, instead of one `apply` function. With `execution: 'leader'`,
  * only the leader runs a command, and all members repeat the statements that write. Its SQL must be deterministic
@@ -151,7 +161,7 @@ function checkedMigrations(given: readonly string[]): readonly string[] {
 
 /**
  * Lets the newest code stand in for the earlier versions, back to the one that the option `rollout` starts from.
- * Without that option, the list is empty.
+ * That version is `handlers.oldest`. Without the option, the list is empty.
  */
 function rolloutDefinitions(newest: DefinitionWithSource, handlers: Handlers | undefined): DefinitionWithSource[] {
   const definitions: DefinitionWithSource[] = []

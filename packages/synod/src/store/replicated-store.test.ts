@@ -64,11 +64,12 @@ test('a read and a failure are reported to their contexts, and do not change the
 })
 
 test('pitfall G9: members that apply the same commands have the same state, whichever responds, reclaims or restores', () => {
-  // Only the origin has clients to respond to, and only the third member is replaced by its snapshots.
+  // Each of the three members differs in one way that must not affect its state. Only `origin` has clients to respond
+  // to, only `follower` has an open snapshot, and only `restored` is replaced by its own snapshots.
   const origin = new ReplicatedStore()
   const follower = new ReplicatedStore()
   let restored = new ReplicatedStore()
-  // Each command reclaims the changes that are compacted, but an open snapshot keeps the follower from doing so.
+  // Each command "reclaims" compacted changes: it frees their memory. The open snapshot keeps the follower from that.
   const openSnapshot = follower.snapshot()
 
   for (let index = 1; index <= 300; index++) {
@@ -92,6 +93,7 @@ test('pitfall G9: members that apply the same commands have the same state, whic
     expect(hash(restored)).toBe(hash(origin))
   }
 
+  // The members really did differ: only the follower still has changes to reclaim.
   expect(origin.store.isReclaiming).toBe(false)
   expect(follower.store.isReclaiming).toBe(true)
   openSnapshot.close()

@@ -4,8 +4,11 @@ import { expect, vi, test } from 'vitest'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: a member whose virtual table differs from the others' is still found out after an earlier release has written
-// its database. Method: three members on real files. One restarts with code that appends a suffix to each text.
+// Members compare a checksum of their virtual tables, such as full-text indexes. An earlier release does not update it,
+// so it is unknown once such a release has written the database. All members must then reset it together.
+//
+// Goal: they do so even while commands keep arriving, and a member whose virtual table differs is found out again.
+// Method: three members on real files. c loses its checksum, and restarts with code that appends a suffix to each text.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
@@ -25,7 +28,7 @@ test('a busy cluster compares virtual tables again after an earlier release has 
   await cBeforeRestart.propose('word')
   await cBeforeRestart.close()
 
-  // This release marks its page checksum as valid with a trailing space in this column. Remove that, as a write by an
+  // This release marks its checksums as valid with a trailing space in this column. Remove that, as a write by an
   // earlier release would.
   const file = new DatabaseSync(join(cluster.options('c', 'abc').data, 'state.sqlite'))
   file.exec('UPDATE synod_state SET migrations = trim(migrations)')
@@ -33,12 +36,12 @@ test('a busy cluster compares virtual tables again after an earlier release has 
 
   // Keep the cluster busy with commands, until c notices that its suffix has made it diverge.
   const c = await start('c', 's')
-  let reason: unknown
-  void c.closed.then((given) => (reason = given))
+  let stopReason: unknown
+  void c.closed.then((reason) => (stopReason = reason))
 
-  const diverges = async (): Promise<void> => {
+  const proposeAndExpectDivergence = async (): Promise<void> => {
     await a.propose('word')
-    expect(reason).toMatchObject({ code: 'diverged' })
+    expect(stopReason).toMatchObject({ code: 'diverged' })
   }
-  await vi.waitFor(diverges, { timeout: 20_000, interval: 200 })
+  await vi.waitFor(proposeAndExpectDivergence, { timeout: 20_000, interval: 200 })
 })

@@ -47,6 +47,10 @@ export interface QuorumState {
   readonly isLost: boolean
 }
 
+/**
+ * `statuses` are the results of asking each endpoint for its status, with a `response` if it gave one. `members` is the
+ * cluster's membership.
+ */
 export function quorumOf(statuses: readonly MemberStatus[], members: readonly Member[]): QuorumState {
   const responses = statuses.flatMap(({ response }) => response ?? [])
   const voters = members.filter(({ isLearner }) => !isLearner)
@@ -61,7 +65,9 @@ export function quorumOf(statuses: readonly MemberStatus[], members: readonly Me
   const running = voters.filter(isRunning).length
   const repairing = voters.filter(isRepairing).length
 
+  // The size of a quorum depends on the engine's fault model: whether it tolerates only crashes, or Byzantine faults.
   const needed = reportedFaultModel(responses[0]?.engine).quorum(voters.length)
+
   // With most engines, a leader steps down when it loses its quorum. So if there is a leader, a quorum probably exists,
   // even if this command cannot reach it. PBFT's leader stays in place without a quorum, so it proves nothing.
   const hasLeaderWithQuorum = responses.some(

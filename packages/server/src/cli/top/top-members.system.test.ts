@@ -6,7 +6,8 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { cellsOf, realMember } from '../../../test/fixtures/top/top-output.ts'
 
 // Which members `synod top` reports on, and how it names them. `runHere` runs a `synod` command in this process.
-// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. `realMember` starts
+// the real one-member cluster of m1, and returns a function that runs a command against it.
 
 test('counts a member once, and fails if a member is missing', async () => {
   const { url } = await startedNode()

@@ -5,14 +5,16 @@ import { client, startWithWarnings } from '../../../test/fixtures/observe/warnin
 // The log names the client that deletes 100 keys or more in one request, at most once a second. `calls` calls the
 // routes of one node directly, from the address `client`, and `lines` collects the node's warnings.
 
-const turnedOff = 0
+/** As the threshold for slow requests, 0 turns their warnings off. Only the warnings about deletions remain. */
+const noSlowRequestWarnings = 0
 
 const keysIn = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => bytes(`${prefix}/${i}`))
+/** All keys that begin with `prefix/`. The range ends at '0', which is the character after '/'. */
 const rangeOf = (prefix: string) => ({ key: bytes(`${prefix}/`), rangeEnd: bytes(`${prefix}0`) })
 
 /** Logs in as root, and stores this many keys under each prefix. The clock of the rate limit is paused. */
 async function startWithKeys(counts: Record<string, number>): ReturnType<typeof startWithWarnings> {
-  const { calls, lines } = await startWithWarnings(turnedOff)
+  const { calls, lines } = await startWithWarnings(noSlowRequestWarnings)
   await calls.logIn('root')
   for (const [prefix, count] of Object.entries(counts)) {
     const success = keysIn(prefix, count).map((key) => ({ requestPut: { key, value: bytes('secret') } }))
@@ -54,6 +56,7 @@ test('the revocation of a lease with many keys is logged as a deletion, unless i
     vi.advanceTimersByTime(1000)
   }
 
+  // Storing the keys and revoking the lease make revisions 2 and 3 for the first lease, and 4 and 5 for the second.
   const common = { message: 'deleted many keys', client, user: 'root', method: 'Lease/LeaseRevoke' }
   expect(lines).toEqual([{ ...common, lease: '00000000000000ab', deleted: 100, revision: 5 }])
 })

@@ -24,7 +24,6 @@ export function readReplayFile(file: string): string {
     throw new UsageError(`${file} is a module, not a replay file. To get one, run: npx synod simulate ${file}`)
 
   const text = readText(file)
-  // A file comes either from the model checker (an exploration) or from the simulator.
   if (isExploration(text)) {
     const { model, bounds } = explorationIn(file, text)
     // A user's protocol comes with a recording of the steps (a tape), which `stepTapeIn` validates. For a built-in
@@ -32,6 +31,7 @@ export function readReplayFile(file: string): string {
     const isBuiltIn = stepTapeIn(file, text) === undefined
     if (isBuiltIn) spaceOf(modelNamed(model), bounds)
   } else {
+    // The file comes from the simulator.
     checkRun(file, text)
   }
   return text

@@ -5,7 +5,11 @@ import { startLinkedNode } from '../../fixtures/leases/linked-node.ts'
 // A lease query is a peer message with which a follower asks the leader to renew a lease, without a log entry.
 //
 // Goal: a member handles queries that are declined or unsupported, if need be by asking through the log. Method: the
-// test responds to the `sentQueries` of one member, with a TTL in seconds, or with undefined to decline.
+// test plays the leader of one member. It responds to that member's `sentQueries` with a TTL in seconds, or with
+// undefined to decline. `node.etcd` has the member's parts, of which the `lessor` manages leases.
+//
+// `askForTime` asks the leader to renew a lease, after the caller has made a linearizable read. `renewWithoutRead` is a
+// shortcut that skips the read. It reports the TTLs of all its leases, or undefined if the read is needed after all.
 
 test.each([
   { responseForLease2: 30, outcome: [60, 30] },
@@ -23,6 +27,7 @@ test.each([
   expect(outcomes).toEqual([outcome])
 })
 
+/** Matches the operation that renews lease 1 through the log. */
 const loggedRenewal = expect.objectContaining({ type: 'leaseRenew', id: 1n })
 
 test('a query that fails is repeated through the log', async () => {

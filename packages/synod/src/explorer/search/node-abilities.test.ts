@@ -12,8 +12,11 @@ import { search } from './search.ts'
 // What the model checker lets a node do: a Byzantine node may send or withhold messages, and a protocol may decide, but
 // may not read the time.
 //
-// The nodes a and b run a script of handlers, such as `b ping`. `verdict` checks that one of them eventually becomes
-// done, and returns `proven` or a counterexample. In the script `once`, a sends a ping that makes b done.
+// The nodes a and b run a script of handlers. For example, `b ping` runs when b receives "ping". The handler `finish`
+// makes its node done. In the script `once`, a sends a ping that makes b done.
+//
+// `verdict` checks that some node eventually becomes done. It returns `proven`, or the events of a counterexample, with
+// `loop:` before those that repeat forever.
 
 describe('a Byzantine node', () => {
   // Node c runs no protocol, and may send "ping" at any time.

@@ -28,6 +28,7 @@ class Response {
     if (isReserved) grant()
   }
 
+  /** The budget calls this when the response has to wait for memory. */
   delayed(): void {}
 
   abort(): void {

@@ -1,8 +1,18 @@
 import type { Configuration } from './configurations.ts'
 import { LimitReached } from '../limits.ts'
 
-// Keeps the incremental checker's sets of _configurations_ (possible orders of the calls so far) small. One
-// configuration _subsumes_ another if it explains every future that the other explains, so the other can be dropped.
+// The incremental linearizability checker keeps a _configuration_ for each order of the calls that is still possible.
+// A configuration has the model's `state` after that order, and says what has become of the unfinished calls:
+//
+// - `placed` lists the calls in flight that have taken effect. A `token` and `stateAfter` say which response would fit.
+// - `idle` lists the other calls in flight. Their `tokens` stand for the results that they could have returned without
+//   changing the state, as a read does.
+// - `placedUnknown` lists the _unknown calls_, which will never get a response, that have taken effect. The other
+//   unknown calls are still available: they may take effect at any later time, or never.
+//
+// One configuration _subsumes_ another if it explains every future that the other explains. The other can then be
+// dropped. For example, two configurations have the state x = 1, and differ only in that the second has used up a
+// timed-out write of 1. The first subsumes the second, because it can still use that write to explain a later read.
 
 /** A set of configurations in which none subsumes another. Throws `LimitReached` after more than `limit` additions. */
 export class Antichain {
@@ -39,11 +49,12 @@ export class Antichain {
  * have at least the same possible results.
  */
 function subsumes(first: Configuration, second: Configuration): boolean {
-  if (!first.placedUnknown.every((id) => second.placedUnknown.includes(id))) return false
+  const firstKeepsAllUnknownCalls = first.placedUnknown.every((id) => second.placedUnknown.includes(id))
+  if (!firstKeepsAllUnknownCalls) return false
 
   // With the same placed calls, both have the same idle calls, in the same order.
   return second.idle.every(({ id, tokens }, i) => {
-    const entry = first.idle[i]
-    return entry?.id === id && tokens.every((token) => entry.tokens.includes(token))
+    const inFirst = first.idle[i]
+    return inFirst?.id === id && tokens.every((token) => inFirst.tokens.includes(token))
   })
 }

@@ -3,8 +3,8 @@ import { jepsenLog, parseErrorOf } from '../../../test/fixtures/history/history-
 import { parseHistory } from '../index.ts'
 
 // Tests the history formats of other tools: Jepsen's log, Porcupine's EDN (Clojure's data notation), and a JSON list of
-// "cases", each of which is a whole history. `parseErrorOf` returns the error message for a file. `edn` and `jepsenLog`
-// build a file from the events of one process.
+// "cases", each of which is a whole history. `parseErrorOf` returns the error message for a file, and `jepsenLog`
+// builds a log from the events of one process.
 
 describe('other formats are detected by their content, and errors name the line', () => {
   test.each([

@@ -5,8 +5,13 @@ import { parseHistories } from '../index.ts'
 // An invalid history file is refused with a message that says what is wrong and where, whatever its format.
 // `parseErrorOf` returns that message.
 //
-// `header`, `invoke` and `ok` are valid lines of Synod's own format, for a write of 1 by client a. `edn`, `jepsenLog`
-// and `caseOf` build files in the other formats. `ednPut` invokes a put of "x" to the key "a".
+// The tests build their files from valid pieces, and spoil one detail:
+//
+// - `header`, `invoke` and `ok` are the JSON lines of Synod's own format, in which client a writes 1 to a register and
+//   gets the result null.
+// - `jepsenLog` and `edn` build a file in Jepsen's or Porcupine's format, from the events of one process.
+// - `caseOf(operationFields, caseFields)` builds a JSON list with one "case", which is a whole history. It has one
+//   operation, called at time 1. The arguments add fields to the operation and to the case.
 
 describe('input that a message quotes', () => {
   test('is truncated, and its control characters are escaped', () => {

@@ -86,6 +86,7 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
         name: 'validity: where all begin with a value it is decided, in round 1',
         broken: (situation) => (isUnanimous ? findLateOrWrongDecision(situation, ones > 0 ? 1 : 0) : undefined),
       },
+      // The protocol's own invariants, as properties that must hold in every state.
       ...benOrInvariants
         .filter(({ name }) => name !== stepInvariantName)
         .map((invariant) => inOneSituation<BenOrState, DecidedValues>(invariant)),
@@ -93,11 +94,13 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
       { kind: 'sometimes', name: '1 is decided', seen: ({ history }) => history.decided.includes('1') },
       { kind: 'sometimes', name: 'a second round', seen: ({ nodes: all }) => all.some(({ state }) => state.round > 1) },
     ],
+    // A step property sees a node before and after each event.
     steps: benOrInvariants.filter(({ name }) => name === stepInvariantName).map(betweenTwo<BenOrState>),
     bounds: {
       crashes,
       // The timer that makes a node send its votes again never fires.
       timeouts: { repeat: 0 },
+      // The search stops at a node beyond the highest round. `withinText` names that bound in the report.
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
@@ -123,7 +126,9 @@ function findLateOrWrongDecision(
   return lateNode === undefined ? undefined : `${lateNode.id} has not decided in round 1`
 }
 
-/** The model for `synod explore`. */
+/**
+ * The model for `synod explore`. Each bound is a flag. The numbers after its text are its default, minimum and maximum.
+ */
 export const explorableBenOr: Explorable = describeModel({
   name: 'ben-or',
   description: "Ben-Or's randomized consensus with crash faults and private coins",

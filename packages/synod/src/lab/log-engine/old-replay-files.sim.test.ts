@@ -12,6 +12,7 @@ import { settingsOf } from './old-replay-files.ts'
 // so the runs are compared with each other, and not with the trace in the file.
 const folder = new URL('testdata/', import.meta.url)
 
+/** Simulates a plan with the built-in system under test (the "subject") that it names. */
 function replay(plan: Plan): Outcome {
   const entry = ownSubjects.find(({ subject }) => subject.name === plan.protocol)
   return simulate(present(entry, 'the protocol is registered').subject, plan)
@@ -28,7 +29,7 @@ test.each(readdirSync(folder))(
     const outcomeAfterSaving = replay(savedAgain.plan)
 
     expect(read.plan, 'reading loses no part of the plan').toMatchObject(JSON.parse(text).plan)
-    // Watermarks are on by default today, but these files are from before they existed.
+    // Watermarks, with which a member notices lost journal files, are on by default today. These files predate them.
     expect(settingsOf(savedAgain.plan)).toMatchObject({ member: { watermarks: false } })
     // `judged` means that the run reached its end and the final checks.
     expect(outcome).toMatchObject({ violation: undefined, judged: true })

@@ -82,6 +82,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
   const damage = damageOf(nodes, bounds)
 
   const make = (env: MultiPaxosEnvironment): MultiPaxos => {
+    // With the bound `distant`, the environment reports slow links to the server.
     const linked = withLinks(env, bounds)
     const filtered = rounds > 0 ? linked : withoutHeartbeats(linked)
     return canvass ? new MultiPaxos(filtered, options) : new WithoutCanvass(filtered, options, nodes)
@@ -97,6 +98,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
+    // `properties` are checked in each state, and `steps` compare a server before and after each event.
     properties: [...multiPaxosProperties(alpha), ...engineProperties(make, bounds)],
     steps: multiPaxosSteps(alpha),
     bounds: {
@@ -107,6 +109,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       // How often each timer may fire. On its `repair` timer, a damaged server asks its peers again for what it has
       // lost.
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
+      // The requests from outside: proposals, reads, leadership transfers and membership changes.
       inputs: engineInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
       within: (state) => isWithin(state, bounds),

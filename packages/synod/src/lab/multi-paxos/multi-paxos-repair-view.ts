@@ -22,6 +22,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
   // The servers to which this member may have made a promise. A leader may propose in the next `alpha` slots, whose
   // memberships can differ, so these are the voters of all those slots.
   candidates: ({ state, alpha }) => electorsOf(openElectorates(state, alpha)),
+  // `promised` is the highest ballot that the member has promised: a round, and the ID of its candidate.
   term: ({ promised }) => promised.round,
   decided: ({ decided }) => decided,
   compacted: ({ compacted }) => compacted,
@@ -32,11 +33,12 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     const value = acceptedAt(state, slot)?.value
     return value && `${value.term} ${value.command?.origin} ${value.command?.sequence}`
   },
-  // The invariants need to know when a forgotten promise can no longer elect anyone. That is so once the cluster has
-  // decided something (`latestDecided`) beyond the point that every member had reached (`latest`).
+  // These two tell the invariants when a forgotten promise can no longer elect anyone. `latest` is the point by which
+  // voters would judge this member as a candidate, and `latestDecided` is that of the newest decision that it knows of.
+  // For example, a candidate of round 3 can no longer win once a value of round 4 has been decided.
   //
-  // Both points are pairs of a round and a log index, as Raft needs them. A Multi-Paxos candidate can win with a short
-  // log, so here only the round counts, and the index is always 0.
+  // Both return a round and a log index, because Raft compares both. A Multi-Paxos candidate can win with a short log,
+  // so here only the round counts, and the index is always 0.
   latest: ({ promised }) => {
     // A ballot with an empty ID belongs to no candidate.
     const round = promised.id === '' ? 0 : promised.round

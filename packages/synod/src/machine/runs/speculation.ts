@@ -36,6 +36,7 @@ import type { WriteRecorder } from './write-recorder.ts'
 import { Writes } from './writes.ts'
 
 export interface SpeculationParts {
+  /** The applied state. */
   readonly state: MachineState
   /** The leader's clock. */
   readonly time: number
@@ -86,6 +87,7 @@ export class Speculation {
     // whichever ones its command ran with, so do the same here.
     state.inForce.command = usualCommandRules
     try {
+      // The stamp and the time seed the random numbers, so the replay draws the same ones on every member.
       this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })
     } catch (error) {
       if (error instanceof StorageFailure) throw error
@@ -101,7 +103,10 @@ export class Speculation {
     return true
   }
 
-  /** Runs a caller's command, and returns the run to propose. */
+  /**
+   * Runs a caller's command, which is encoded in `text`, and returns the run to propose. The other fields identify the
+   * call. They are only copied into the run, so that members can skip a call that already has an outcome.
+   */
   runCall({ session, sequence, lowest, key, client, text }: CommandOperation): RunOperation {
     const stamp = this.parts.nextStamp()
     const changes = this.record(stamp, text, undefined)
@@ -110,7 +115,7 @@ export class Speculation {
 
   /** Runs a timer's command, and returns the run to propose. If `failure` is given, the run only reports that error. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
-    // The cluster's rules say which features all members support.
+    // `system` holds the timers. The cluster's rules say which features all members support.
     const { system, rules: clusterRules } = this.parts.state
     const { name, time, value } = timer
 
@@ -167,7 +172,7 @@ export class Speculation {
     }
   }
 
-  /** Describes the changes as the run that follows all earlier ones. */
+  /** Describes the changes as the run that follows all earlier ones. `subject` names its call or timer. */
   private append(subject: RunOperation['subject'], stamp: number, changes: Changes): RunOperation {
     const { outcome, writes, effects, requested } = changes
     const { version } = this.parts.state

@@ -34,15 +34,17 @@ import { nullRequest } from './statements.ts'
 // The state of a PBFT replica. Terms:
 // - Up to f replicas may be faulty. In each "view", one replica is the primary and the others are backups.
 // - A request is ordered in three phases: pre-prepare, prepare and commit. It is then "decided", and is executed.
-// - A "member" is a replica in its role as a client: it signs its own requests and gives each a "request number". It
-//   may "pipeline" several behind its oldest one. A "sequence number" is a request's position in the total order.
+// - A "sequence number" is a request's position in the total order.
+// - A "certificate" is a quorum's signed messages, which prove that a request was prepared or committed.
+// - A "member" is a replica in its role as a client. It signs its own requests, and gives each a "request number".
+//   It "pipelines" a request if it sends it before the previous one has been executed.
 // - At a checkpoint, each replica signs the digest of its state. The checkpoint is "stable" once a quorum has.
 // - A "configuration" is a numbered period with one set of voters. A learner follows the log without voting.
 // - A "status interval" is the period of the timer with which a replica reports its progress and resends messages.
 // - A "repair" follows a loss of data on disk: the replica starts over, and catches up without voting.
 // - Persistent fields are rebuilt from the journal after a restart. Volatile ones start empty.
 //
-// Three mechanisms are spread over several fields of `PbftState`.
+// Three mechanisms are spread over several fields of `PbftState`, which are named in parentheses below.
 //
 // Prepares that are sent early. To save a disk sync, a replica sends a prepare before that prepare is on disk:
 // 1. It first records a range of sequence numbers in which it may do so (`voting`).
@@ -119,7 +121,7 @@ export interface Waiting {
 export interface Queued {
   readonly request: Request
   readonly digest: Digest
-  /** The number of the member's previous request. */
+  /** The request number of the member's previous request. */
   readonly after: number
   /** Number of status intervals since this replica signed the request, or 0 if it is another member's. */
   age: number
@@ -137,7 +139,7 @@ export type Awaited =
 /** A linearizable read in progress. */
 export interface PendingRead {
   readonly id: ReadId
-  /** How far each replica has voted to commit. */
+  /** Each replica's response to the read: the sequence number up to which it has voted to commit. */
   answers: Record<NodeId, Sequence>
   /** The number of our first request that was signed after the read began. Its decision also completes the read. */
   request: number | undefined
@@ -206,7 +208,7 @@ export interface PbftState {
 
   /** Records that have been applied to the state, and will be written with the next record. */
   unwritten: Durable[]
-  /** The part of `voting` that is known to be on disk. */
+  /** The part of the range `voting` that is known to be on disk. Only prepares within it are sent early. */
   promised: Voting | undefined
   /** The value of `voting` at startup. The replica may have sent and forgotten prepares in this range. */
   forgotten: Voting | undefined

@@ -55,6 +55,7 @@ export class Forwarder {
   constructor(parts: ForwarderParts) {
     const { member, intake, signals } = parts
     this.member = member
+    // Code that gives the member work must run as one of the member's events, which `enter` arranges.
     this.alarm = member.alarm(() => member.enter(() => this.review()))
     this.outbox = new Outbox(parts, {
       isUnfinished: (call) => this.calls.get(call.command) === call,
@@ -62,6 +63,7 @@ export class Forwarder {
     })
 
     signals.concluded.on(({ call, outcome }) => this.concluded(call, outcome))
+    // When this member is the leader, its own intake refuses a call through this signal.
     intake.ownCallRefused.on((refusal) => this.refused(refusal))
     signals.statusChanged.on(() => this.followLeader())
     // A snapshot has replaced the state, so this member may have skipped the log entries with its calls' outcomes.
@@ -73,7 +75,10 @@ export class Forwarder {
     return this.calls.isEmpty
   }
 
-  /** Takes a new command. Must be called within `member.enter`. */
+  /**
+   * Takes a new command. `sent` has its deadline (`until`), and gets exactly one response: `applied` or `failed`. Must
+   * be called within `member.enter`.
+   */
   send(command: CommandOperation, sent: SentCommand): void {
     // A member that is closing or has stopped takes no new commands.
     const { closingRefusal } = this.member
@@ -186,9 +191,14 @@ export class Forwarder {
    * shows that it was not lost after all, and stops the countdown.
    */
   private updateAbandonAt(call: Call, term: Term, now: number): void {
-    const { until } = call.sent
-    if (lostLeaders(call, term) < lostLeadersMax) call.abandonAt = Infinity
-    else call.abandonAt = Math.min(call.abandonAt, now + abandonAfterTimeouts * this.member.electionTimeout, until)
+    if (lostLeaders(call, term) < lostLeadersMax) {
+      call.abandonAt = Infinity
+      return
+    }
+
+    // A countdown that is already running keeps its earlier end, and none outlasts the call's deadline.
+    const countdownEnd = now + abandonAfterTimeouts * this.member.electionTimeout
+    call.abandonAt = Math.min(call.abandonAt, countdownEnd, call.sent.until)
   }
 
   /** Whether it is time to stop trying: the deadline has come, or the caller no longer waits. */
@@ -202,6 +212,7 @@ export class Forwarder {
     return waitsForCode && timeLeftOf(call, now) < this.member.electionTimeout
   }
 
+  /** Explains why an overdue call has no outcome. */
   private overdueFailure(call: Call): Failure {
     if (call.refusal !== undefined) return call.refusal
     if (call.attempts.length > 0)

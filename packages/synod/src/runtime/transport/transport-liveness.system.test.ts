@@ -16,6 +16,10 @@ import {
 //
 // `start('a', { b: port }, limits)` starts a transport for member a. Its timer fires every `tick` milliseconds. It gives
 // a connection up after `unacknowledgedTicksMax` ticks without a receipt, or `silentTicksMax` ticks without any data.
+// Its `recorder` lists the connections that it has made, and the greetings that it has received.
+//
+// A transport opens one connection to a peer for each channel: urgent, bulk and snapshot. It tests an idle one with a
+// _probe_, which is an empty frame.
 
 afterEach(cleanUp)
 
@@ -50,9 +54,10 @@ test('an idle bulk connection to a hung peer is probed, and reopened', async () 
   const hung = new RawPeer()
   await start('a', { b: await hung.listen() }, { tick: 10, unacknowledgedTicksMax: 5 })
 
+  // The test sends nothing, but bytes arrive on the bulk channel. They get no receipt, so the socket is replaced.
   await eventually(() => expect(hung.received.bulk).toBeGreaterThan(0))
-  const probed = hung.channels.bulk
-  await eventually(() => expect(hung.channels.bulk === probed).toBe(false))
+  const probedSocket = hung.channels.bulk
+  await eventually(() => expect(hung.channels.bulk === probedSocket).toBe(false))
 })
 
 test('a silent connection is closed', async () => {

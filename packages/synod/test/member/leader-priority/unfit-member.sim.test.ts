@@ -6,11 +6,12 @@ import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
 // Leadership does not move to a preferred member that could not lead well. After a restart, a member's priority would
 // normally count again once it has been healthy for ten election timeouts, its _probation_.
 //
-// A new cluster is already running, and has the leader `leaderId`. `puts(from, to)` writes a range of numbers at the
-// leader. `healthSeenBy(id)` returns that member's view: the number of further failures that the cluster can survive
-// (`tolerance`), and the condition of each unhealthy member. `runTimeouts(n)` runs for n election timeouts.
-// `priorityTransfers` lists the target of each transfer that a priority has caused. `present(id)` returns a running
-// member.
+// Each test begins with a running cluster that is led by a, which has the highest priority. Most then kill a and
+// restart it, so that another member leads while a is on probation.
+//
+// - `runTimeouts(n)` runs for n election timeouts.
+// - `puts(from, to)` writes a range of numbers at the leader, and `putsAt` does so at a given member.
+// - `priorityTransfers` lists the target of each leadership transfer that a priority has caused.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each<Fault>([
@@ -34,7 +35,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restartAfterFourTimeouts('a')
     cluster.runTimeouts(8)
 
-    // The fault comes just before the probation would end.
+    // Eight of the ten timeouts have passed. Without the fault, the probation would end during the next eight.
     inflict(cluster, 'a')
     cluster.runTimeouts(8)
 
@@ -74,9 +75,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restartAfterFourTimeouts('a')
 
     // An earlier release is recognized by a handshake without the field `lastSeen`.
-    vi.spyOn(cluster.present('a'), 'lastSeen').mockReturnValue(undefined)
+    const runningMember = cluster.present('a')
+    vi.spyOn(runningMember, 'lastSeen').mockReturnValue(undefined)
     cluster.runTimeouts(30)
 
+    // The leader does not know a's condition, but still reckons that the cluster can survive one failure.
     expect(cluster.healthSeenBy(cluster.leaderId)).toEqual({ tolerance: 1, a: 'unknown' })
     expect(cluster.priorityTransfers).toEqual([])
   })

@@ -32,10 +32,12 @@ interface LegendItem {
 /** Explains the notations that are in the picture, once the lesson has introduced them. */
 export function Legend(props: LegendProps): JSX.Element {
   const { record, looks, hasNext } = props
+  // A recorded run's lens says how to show its protocol.
   const { table } = record.lens
   const cells = looks.flatMap((look) => look?.cells ?? []).filter((cell) => cell !== undefined)
 
-  // The labels in `table` are the protocol's words: `firm` for a committed entry, and `open` for any other.
+  // The labels in `table` are the protocol's words: `firm` for a committed entry, and `open` for any other. `note`
+  // explains the annotation on each entry, such as its term.
   const hasEntries = cells.length > 0
   const items: readonly LegendItem[] = [
     { feature: 'committed', isInPicture: hasEntries, text: table.firm, icon: 'entry-key firm-entry' },

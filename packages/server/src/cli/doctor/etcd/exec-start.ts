@@ -6,7 +6,10 @@ import { splitWords } from './unit-words.ts'
 // Reads etcd's command line from `ExecStart=` in a systemd unit, by the rules of systemd.service(5). `unit.last(KEY)`
 // is the value of a setting that is in effect, and `unit.expand` replaces specifiers, such as `%H` for the host name.
 
-/** Returns etcd's arguments from `ExecStart=`, which may run `etcd` or `synod etcd`. */
+/**
+ * Returns etcd's arguments from `ExecStart=`, which may run `etcd` or `synod etcd`. `values` has the unit's environment
+ * variables, by name.
+ */
 export function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>): string[] {
   const [first = '', ...rest] = splitWords(unit.last('ExecStart') ?? '').map((word) => unit.expand(word))
 
@@ -14,15 +17,16 @@ export function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>)
   // argument but the name of the process, and `:` turns off the substitution of variables.
   const [, prefixes = '', program = ''] = /^([-@:+!]*)(.*)/s.exec(first) ?? []
   const words = prefixes.includes('@') ? rest.slice(1) : rest
-  // For `synod etcd`, this also takes the subcommand off the arguments.
-  const command = basename(program) === 'synod' ? words.shift() : basename(program)
+  const isSynod = basename(program) === 'synod'
+  const command = isSynod ? words[0] : basename(program)
+  const args = isSynod ? words.slice(1) : words
   if (command !== 'etcd') {
     const advice = "check a copy whose ExecStart= has etcd's own command line"
     throw new UsageError(`${unit.files.join(', ')} does not run etcd directly: ${advice}`)
   }
 
-  if (prefixes.includes(':')) return words
-  return words.flatMap((word) => substituteVariables(word, values))
+  if (prefixes.includes(':')) return args
+  return args.flatMap((word) => substituteVariables(word, values))
 }
 
 /**

@@ -3,6 +3,9 @@ import { World } from '../../../simulator/index.ts'
 import { withFetchLimit } from './fetch-limit.ts'
 import { fetchingFile } from '../../../member/snapshots/snapshot-fetcher.ts'
 
+// `withFetchLimit` wraps a member's ports: its clock, disk and network. The wrapped disk drops writes beyond the limit,
+// but only in `fetchingFile`, which receives the snapshot that the member fetches from a peer.
+
 const nothing = (): undefined => undefined
 /** The simulator needs a member to run on each node. This one ignores all events. */
 const idleMember = {

@@ -11,6 +11,7 @@ import type { RepairNode, RepairView } from './repair-view.ts'
 //
 // `view` reads the state of Raft or Multi-Paxos. An invariant's `watch` returns the function that checks a node after
 // each event, and describes a violation if it finds one. `precondition` says when it is really put to the test.
+// A member's `stage` is 'intact' unless it is being repaired, and its log is known to be complete up to `recovered`.
 
 /** When a member votes again, it has every decided entry that it had before its loss. */
 export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
@@ -29,6 +30,7 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
       const repairs = new Map<NodeId, { readonly incarnation: number; readonly decidedAtLoss: Index }>()
       let highestDecided = 0
 
+      // `incarnation` increases at each restart. `state` is in memory, and `durable` is what is safely on disk.
       return ({ id, incarnation, state, durable }, nodes) => {
         highestDecided = Math.max(highestDecided, view.decided(state))
 

@@ -31,10 +31,12 @@ export function randomWorldOptions(seed: number): EngineWorldOptions {
   return {
     seed,
     members: ['a', 'b', 'c', 'd', 'e'].slice(0, choose(stream, 3) === 0 ? 5 : 3),
+    // The shortest and the longest time of a message, and of a disk sync. `choose(stream, n)` draws an integer below n.
     delay: [1, 1 + choose(stream, 40)],
     sync: [1, 1 + choose(stream, 20)],
     lost: choose(stream, 150),
     duplicated: choose(stream, 100),
+    // Messages that an engine marks as deferrable ("news") get no extra delay.
     newsDelay: 0,
   }
 }
@@ -212,6 +214,7 @@ class RandomRun<State, Message, Durable, Node> {
     const stopsRemoved = this.dangers.stopsRemoved === true
     const outcome = new Recovery(world, { knownNodes, damaged, stopsRemoved, sequence }).run()
     if (outcome === 'no quorum') {
+      // The run has ended without a quorum, so no progress can be expected.
       this.countMet('hopeless')
       return
     }

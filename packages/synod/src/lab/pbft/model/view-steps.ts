@@ -13,13 +13,17 @@ import type { Outcome } from './run-step.ts'
 //    value that was prepared in the latest view that they report, if any.
 // 3. Each backup receives the new-view message, and enters the view.
 //
-// A value is the request 'x' or 'y', or 'null' for PBFT's null request. A real null means no value.
+// The model has four replicas (`group`), which agree on the _value_ of a single sequence number. That is the request
+// 'x' or 'y', or the string 'null' for PBFT's null request. JavaScript's null means that there is no value.
+//
+// Between steps, the model keeps only a summary of what each replica has on disk, an `ExploredReplica`. Each step
+// builds a real `Pbft` from that summary, so it must supply again any messages and timer state that it relies on.
 
 /** One honest replica whose possible steps are being listed. */
 export interface Turn {
   readonly id: NodeId
   readonly replica: ExploredReplica
-  /** The messages that the replica can receive. */
+  /** The messages that the replica can receive: all that were ever sent, and any that a faulty replica can sign. */
   readonly deliverable: Deliverable
   /**
    * Runs `act` on a copy of the replica. If that has an effect, it is declared as a possible step, with this text. Each
@@ -59,6 +63,7 @@ export class ViewSteps {
    */
   private deliverViewChanges(turn: Turn, target: View): void {
     const { id, replica, deliverable, step } = turn
+    // There is one message from each other replica that has asked for `target` or a later view.
     const viewChanges = deliverable.viewChangesFrom(target).filter(({ signer }) => signer !== id)
     if (viewChanges.length === 0) return
     const text = `hears view-changes of ${viewChanges.map(describeViewChange).join(', ')}`
@@ -75,8 +80,10 @@ export class ViewSteps {
     // The timer may fire once a quorum has asked for the view that the replica is waiting for. The replica then asks
     // for the next view, which must be within the bounds.
     const isWaitingForTarget = replica.changing && replica.view === target
-    if (!isTimerRunning || !isWaitingForTarget || target >= this.lastView) return
-    if (deliverable.countAskingFor(target) < quorum) return
+    const mayAskForNextView = target < this.lastView
+    const mayGiveUp =
+      isTimerRunning && isWaitingForTarget && mayAskForNextView && deliverable.countAskingFor(target) >= quorum
+    if (!mayGiveUp) return
 
     step(`${text}, and loses patience`, (pbft) => {
       // The model does not keep what a timer is for, so tell the replica before firing it.
@@ -106,6 +113,7 @@ export class ViewSteps {
     const inheritedValues = isFaulty ? this.faultyNewViews(view, deliverable) : deliverable.sentNewViews(view)
 
     for (const value of inheritedValues) {
+      // The backup also gets the request behind the inherited value. The null request has none.
       const request = value === null ? undefined : requests[value]
       step(`hears new-view ${view}${value === null ? '' : ` with ${value}`}`, (pbft) => {
         pbft.receive(newViewOf(view, value), primary)
@@ -128,6 +136,7 @@ export class ViewSteps {
 
   /** All values with which a faulty primary can start the view. Null stands for a view that inherits nothing. */
   private faultyNewViews(view: View, deliverable: Deliverable): readonly (Value | null)[] {
+    // It may choose any quorum of view-change messages. `digests[0]` is what the only sequence number then inherits.
     const digests = deliverable.quorums(view).map((chosen) => inheritanceOf(chosen).digests[0])
     return [...new Set(digests)].map((digest) => (digest === undefined ? null : valueOf(digest)))
   }
@@ -137,14 +146,15 @@ export class ViewSteps {
 function receiveViewChanges(id: NodeId, viewChanges: readonly ViewChange[]): (pbft: Pbft) => void {
   return (pbft) => {
     // The model does not keep received messages, so the replica must also get its own view-change again.
-    if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
+    const ownViewChange = pbft.state.changing
+    if (ownViewChange !== undefined) pbft.receive(ownViewChange, id)
     for (const viewChange of viewChanges) pbft.receive(viewChange, viewChange.signer)
   }
 }
 
 /** Whether a step has started the timer with which the replica waits for this view to begin. */
-function hasStartedTimer({ armed, replica }: Outcome, view: View): boolean {
-  return armed && replica.view === view
+function hasStartedTimer({ armed: hasSetTimer, replica: replicaAfter }: Outcome, view: View): boolean {
+  return hasSetTimer && replicaAfter.view === view
 }
 
 /** Describes a view-change message: its sender, and the part that determines its effect. */

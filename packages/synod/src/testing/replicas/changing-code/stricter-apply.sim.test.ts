@@ -48,15 +48,16 @@ test.each([...allEngines, singleMember])(
       const firstStopMessage = await Promise.race(replicas.members.map(async (member) => waitForStop(replicas, member)))
       expect(firstStopMessage).toMatch(/command 2, which was in flight|command 2 was applied before/)
 
-      // Go back to the old code. A member that did not have command 2 in its log at the power loss has meanwhile
-      // received and rejected it. If that member has also saved a snapshot, it needs a repair, and is left out below.
+      // Go back to the old code. A member that lacked command 2 at the power loss has meanwhile received and rejected
+      // it. Such a member stops when it learns the verdict, and `restartWhenOverruled` then restarts it. That cannot
+      // help a member that has saved its wrong state in a snapshot: it needs a repair, and is left out below.
       deploy(lenient, ...replicas.members)
       const needingRepair = restartWhenOverruled(replicas, replicas.members)
       await replicas.sleep(2000)
 
       const intactMembers = replicas.members.filter((member) => !needingRepair.has(member))
       expect(intactMembers.length).toBeGreaterThan(replicas.members.length / 2)
-      expect(await distinctBalances(replicas, intactMembers)).toEqual(new Set([69]))
+      expect(await distinctBalances(replicas, intactMembers)).toEqual(new Set([100 - 1 - 30]))
     })
   },
 )
@@ -79,7 +80,7 @@ test('a member that is closed while it waits for a verdict stops, and loses noth
     expect(await replicas.replica().closed).toBeUndefined()
 
     deploy(lenient, 'a')
-    expect(await distinctBalances(replicas)).toEqual(new Set([69]))
+    expect(await distinctBalances(replicas)).toEqual(new Set([100 - 1 - 30]))
   })
 })
 
