@@ -5,9 +5,12 @@ import { freePorts } from '../free-ports.ts'
 import { MixedCluster, type Engine, type Release } from './mixed-cluster.ts'
 import { importNext, isolateNext, nextVersion } from './next-release.ts'
 
-// Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library (`next`) follows the
-// recipe, and adds a field to every record and message. A cluster with real connections and directories moves to it
+// Goal: "Change a format" in docs/contribute/formats.md works. Method: a second copy of the library (`next`) follows
+// the recipe, and adds a field to every record and message. A cluster with real connections and directories moves to it
 // member by member.
+//
+// In `next`, the format version is one higher. `cluster.start(name, release)` starts a member with either copy, and
+// `assertProgress` writes and reads through each running member.
 
 const next = await importNext<Release>('src/api/index.ts')
 const currentVersion = formatVersions.highest
@@ -54,7 +57,8 @@ test.each([
 ] as const)(
   '$engine gains a field in its records and messages during a rolling upgrade',
   async ({ engine, codec, members }) => {
-    // `replicate` loads its modules at the first call, so the next release must stay isolated for the whole test.
+    // While the next release is isolated, its modules import each other, and not those of the current release.
+    // `replicate` loads its modules at the first call, so the isolation must last for the whole test.
     const endIsolation = isolateNext()
     onTestFinished(endIsolation)
     const seen = await addField(engine, codec)
@@ -91,6 +95,7 @@ test.each([
     expect(seen).toContain(`message ${nextVersion} with field`)
     // The decoders have seen nothing but the four cases above.
     expect(seen.size).toBe(4)
+    // No member has logged a report of damaged data.
     expect(cluster.damage).toEqual([])
   },
 )

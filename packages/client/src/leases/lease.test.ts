@@ -4,6 +4,10 @@ import { LeaseLost } from '../errors.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { Lease } from './lease.ts'
 
+// A lease's `signal` is aborted as soon as the lease may have expired, and with it any lock that depends on the lease.
+// A `LeaseClock` holds the time until which the lease is certainly valid, and `renewed` sets that time. The last
+// argument of `new Lease` is called when the lease ends, which these tests ignore.
+
 test('pitfall G4: after a pause, the signal shows that the lock is lost before any timer fires', () => {
   // The lease needs a cluster, but this test makes no calls.
   const cluster = new Cluster({ endpoints: [], timeout: 1 })
@@ -31,7 +35,8 @@ test('pitfall G4: after a pause, the signal shows that the lock is lost before a
 })
 
 test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's `aborted`, such as Deno", () => {
-  // Imitate Deno, where `abort()` does nothing if the signal's `aborted` property is already true.
+  // Imitate Deno, where `abort()` does nothing if the signal's `aborted` property is already true. A lease overrides
+  // that property. If it turned true before the call of `abort()`, no listener would be notified.
   const { prototype } = AbortController
   const abort = Reflect.get(prototype, 'abort')
   const spy = vi.spyOn(prototype, 'abort').mockImplementation(function (this: AbortController, reason) {

@@ -18,6 +18,7 @@ const pairs = new Map(names.map((name) => [name, generateKeyPairSync('ed25519')]
 const lines = names.map(
   (name) => `${name} ${pairs.get(name)?.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')}`,
 )
+/** `identify` derives IDs from the members' addresses. `cluster.text` is the cluster's ID, and `node` a member's. */
 const cluster = identify(
   names.map((name, i) => ({ name, peerUrl: `http://127.0.0.1:${2380 + i}` })),
   'token',
@@ -55,7 +56,10 @@ test.each([
 // The settings derive the IDs of the cluster and its members from their addresses, while the data directory has the IDs
 // from the first start. The two differ if members have moved to other addresses since.
 describe('a member with the settings of m2', () => {
-  /** The IDs of the members whose public keys this member uses, if its data directory has these IDs. */
+  /**
+   * Returns the IDs of the members whose public keys this member uses at startup (`keysOf`). `stored` has the IDs in
+   * its data directory. It is an initial member, so it has no `introducers`: the peers through which a member joined.
+   */
   function membersWithKeys(stored: { cluster: string; self: string }): string[] {
     const files = { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) }
     const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
@@ -116,6 +120,7 @@ describe('a key is reported', () => {
 
 test('different keys give a different cluster ID', () => {
   const members = cluster.members.map(({ name, peerUrl }) => ({ name, peerUrl }))
+  // The arguments after the members are the cluster's token, its engine, and the public keys by member name.
   const clusterIdWith = (key: string): string => identify(members, 't', 'pbft', new Map([['m1', key]])).text
 
   expect(clusterIdWith('x')).not.toBe(clusterIdWith('y'))

@@ -30,7 +30,8 @@ export function backupOf(store: Store, bump: number): Backup {
   const header = {
     revision,
     compacted: revision,
-    // The state will not include the deletions of the compacted revision. None were made at the new revision anyway.
+    // This says whether the snapshot includes the deletions that were made at the revision `compacted`. Nothing has
+    // happened at the new revision, so there are none to include.
     hasCompactedRevision: false,
     leases: store.leases.count,
     users: store.users,

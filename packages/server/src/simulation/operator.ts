@@ -28,11 +28,15 @@ const revisionBump = 1_000_000_000
 export class Operator {
   /** Whether a replacement or a restore is in progress. They must not overlap. */
   isBusy = false
+  /** What the simulation's machines share: the event loop, the timeline of events, and the store's history. */
   private readonly site: Site
   private readonly programs: ReadonlyMap<string, MemberProgram>
   private readonly leader: () => string | undefined
 
-  /** `programs` has the members by name. `leader` returns the leader's name, or undefined while there is none. */
+  /**
+   * `programs` has the server program of each member, by the name of its machine. A program's `member` is the object
+   * that it has opened from its data directory. `leader` returns the leader's name, or undefined while there is none.
+   */
   constructor(site: Site, programs: ReadonlyMap<string, MemberProgram>, leader: () => string | undefined) {
     this.site = site
     this.programs = programs
@@ -62,6 +66,7 @@ export class Operator {
     const hasCompacted = ({ store }: LocalMember): boolean => store.compacted >= revision
     const ignore = (): void => undefined
 
+    // Submit the compaction again and again, until the leader has applied it.
     yield* this.waitForLeaderState(hasCompacted, (leader) =>
       leader.submit(
         { type: 'compact', revision, physical: false },
@@ -130,10 +135,10 @@ export class Operator {
       // The simulation's own record of the store must know that the keys go back in time.
       history.restored(backup.kvs)
 
-      for (const member of machines.values()) {
-        if (!this.isMember(member)) continue
-        const restart = member.crash()
-        this.programOf(member).reinstall(backup)
+      for (const target of machines.values()) {
+        if (!this.isMember(target)) continue
+        const restart = target.crash()
+        this.programOf(target).reinstall(backup)
         restart()
       }
       this.isBusy = false

@@ -7,14 +7,17 @@ import { rejected, unknown } from '../fixtures/ledger.ts'
 // member in simulated time, which reacts to each attempt of a call with the next of its `steps`: `drop` closes the
 // connection, `hold` never responds, `ok` succeeds, and any other step rejects the call with that code.
 
-// After a `drop`, the first attempt may have been applied, so only `thrown`, which is the outcome of applying the
-// command, can still make it certain.
+// The client retries after `drop` and `overloaded`. After a `drop`, the first attempt may have been applied, and most
+// rejections of a later attempt say nothing about that. The exception is `thrown`: the command has run and thrown, and
+// the members record that outcome for all of its attempts.
 test.each([
   { steps: ['invalid'], failure: rejected('invalid') },
   { steps: ['overloaded', 'invalid'], failure: rejected('invalid') },
   { steps: ['drop', 'thrown'], failure: rejected('thrown') },
   { steps: ['drop', 'invalid'], failure: unknown('disconnected') },
   { steps: ['drop', 'overloaded', 'undeclared'], failure: unknown('disconnected') },
+  // `expired` means that the members have forgotten this client. Another attempt could apply the command twice, so the
+  // client must give up before it reaches the `ok`.
   { steps: ['drop', 'expired', 'ok'], failure: unknown('forgotten') },
   { steps: ['hold'], failure: unknown('timeout') },
 ])('a command is rejected only if no attempt can be applied: $steps', async ({ steps, failure }) => {
@@ -30,11 +33,13 @@ test('an abort leaves a command in doubt only if it was sent', async () => {
     // A query changes nothing, so it is never in doubt.
     await expect(queries.text(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject(rejected('aborted'))
 
+    // The first call was aborted before it was sent.
     expect(attempts).toHaveLength(2)
   })
 })
 
 test('a close leaves only the commands that were sent in doubt', async () => {
+  // The client's limit on calls in flight. Further calls wait in the client, and are not sent.
   const inFlightMax = 1024
 
   // Without steps, the mock holds every call.

@@ -42,6 +42,7 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
   // With member 2 down, every quorum needs the repaired member.
   await cluster.member(2).stop()
   await cluster.until(async () => 'header' in (await cluster.ask(4, 'KV/Put', { key: btoa('other') })))
+  // A key's version counts its puts, so this shows that the member has lost none of them.
   expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ version: String(puts) }] })
 
   // The repair has not rewritten the damaged record, so an audit of the journal still reports it.
@@ -60,7 +61,7 @@ test('a damaged PBFT member finds its peers at the addresses in --initial-cluste
   const damaged = cluster.member(4)
   damageJournalAt(damaged, '"name":')
 
-  // Every member gets new ports.
+  // `plan` reserves new ports for a member. The addresses on disk are then wrong, and only the flag has the right ones.
   for (const member of cluster.members) await member.plan()
   const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
   await Promise.all(

@@ -7,22 +7,23 @@ import type { Model } from './model.ts'
 import { shrink, type Prepare, type Shrunk } from './shrink.ts'
 import { findStarts, initialStart } from './window-starts.ts'
 
-// Reduces a history that is not linearizable to a few calls that a person can check by hand. The _blocked_ call is the
-// first whose response no order of the calls explains. Two sets of calls that contradict it are computed:
+// Reduces a history that is not linearizable to a few calls that a person can check by hand.
 //
-// - The _window_ is short. It begins at the last moment with no call in flight. Each state that was possible then,
-//   with the calls that can follow it, is a _start_.
-// - The _proof_ begins at the initial state, and stands on its own.
+// For example, the values 1 to 50 are each written to a register and read back, and then a read returns 7. That read is
+// the _blocked_ call: the first whose response no order of the calls explains. It is explained in two ways:
 //
-// For example, the values 1 to 50 are each written to a register and read back, and then a read returns 7. The window
-// is that last read alone, and its only start has the state 50. The proof is the read of 50 followed by the read of 7:
-// whatever became of the writes, 7 cannot have come back after 50.
+// - The _window_ begins at the last moment with no call in flight, and so is short. Here it is the blocked read alone.
+//   Each state that was possible at that moment, with the calls that can follow it, is a _start_. Here the only start
+//   has the state 50.
+// - The _proof_ begins at the initial state, and stands on its own. Here it is the read of 50 followed by the read of
+//   7: whatever became of the writes, 7 cannot have come back after 50.
 //
-// `shrink` finds both by trial: it leaves out some calls, and searches again. It returns undefined if it cannot show
-// that the calls it was given have no linearization.
+// `shrink` finds both by trial: it leaves out some calls, and searches for a linearization again. It returns the calls
+// that it has `kept`, or undefined if it cannot show that the calls it was given have no linearization.
 
 /** Why a history is not linearizable, with as few operations as possible. */
 export interface Explanation<Operation = unknown, Result = unknown> {
+  /** The part of the history that has the violation, such as one key. Each partition is checked separately. */
   readonly partition: string
   /** The call that cannot be placed. */
   readonly blocked: Call<Operation, Result>
@@ -62,6 +63,7 @@ export function explain<Operation, Result, State>(
   limits: Limits = {},
 ): Explanation<Operation, Result> {
   const { steps = shrinkingSteps } = limits
+  // A meter counts the steps of a search, and stops the search at a limit.
   const createMeter = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
   const windowMeter = createMeter()
   const proofMeter = createMeter()
@@ -82,8 +84,8 @@ function findWindow<Operation, Result, State>(
   model: Model<Operation, Result, State>,
   meter: Meter,
 ): Shrunk<Operation, Result, State> & { readonly possible: readonly string[] } {
-  // A model's `prepare` uses the responses to tell which unknown calls have taken effect. Later responses help with
-  // that too, so all calls are prepared before the later ones are cut off.
+  // A model may "prepare" the calls for the search. For example, it drops a call with an unknown outcome if no response
+  // shows its effect. Later responses help with that too, so all calls are prepared before the later ones are cut off.
   const prefix = upTo(prepareCalls(calls, model), blocked)
   const alreadyPrepared: Prepare<Operation, Result> = (some) => some
   const { starts, possible } = findStarts(prefix, blocked, model)

@@ -30,8 +30,8 @@ export class PeerLinks<Message> {
   }
 
   /**
-   * Called when a peer's handshake is accepted. `lastSeen`, a watermark, is a field that earlier releases do not send,
-   * so its presence tells the two kinds of release apart.
+   * Called when a peer's handshake is accepted. `lastSeen` is a watermark: how far this member had synced its journal,
+   * as the peer remembers it. Earlier releases do not send that field, so its presence tells the two kinds apart.
    */
   greeted({ from, lastSeen }: Hello): void {
     this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')

@@ -1,7 +1,9 @@
 /**
- * Tells the operator what to do about a participant whose data directory is lost or damaged. The directory records what
- * the participant has promised to the others. Its peers cannot repair it, as they can in a replicated cluster, so the
- * advice depends on the participant's role.
+ * Tells the operator what to do about a participant whose data directory is lost or damaged.
+ *
+ * A participant is a node that runs a protocol without a replicated state machine. Its directory records what it has
+ * promised to the others. Its peers cannot repair that, as they can in a replicated cluster. So it halts, and the
+ * advice depends on its role.
  */
 import type { Halt } from '../core/index.ts'
 import { UnknownFormat } from '../journal/index.ts'
@@ -24,7 +26,10 @@ export interface LostDirectory extends Halt {
 
 const noCopy = 'Do not restore the directory from a copy, because the node could then contradict what it has sent since'
 
-/** Adds advice to a halt if the participant's directory is lost or damaged. Returns any other halt unchanged. */
+/**
+ * Adds advice to a halt if the participant's directory is lost or damaged. Returns any other halt unchanged.
+ * `admitsJoiners` says whether the protocol lets new nodes join its group.
+ */
 export function withAdvice(halt: Halt, role: Role, admitsJoiners: boolean): Halt | LostDirectory {
   const problem = damageOf(halt)
   if (problem === undefined) return halt

@@ -4,6 +4,9 @@ import type { SimulatedNode } from './simulated-node.ts'
 import type { VirtualLink } from './virtual/virtual-link.ts'
 import type { VirtualNode } from './virtual/virtual-node.ts'
 
+// A node is a simulated machine, and its `member` is the process that runs on it. Each restart begins a new incarnation
+// of that process, whose number is the node's `life`.
+
 /** What handshakes need from the simulated world. A link is one direction between two nodes. */
 interface HandshakeWorld<Simulated extends SimulatedNode> {
   readonly schedule: Schedule
@@ -30,6 +33,7 @@ interface Handshake<Simulated extends SimulatedNode> {
   readonly resets: number
   /** Whether both processes are still the ones that were running when the handshake began. */
   readonly bothLive: () => boolean
+  /** Begins a new handshake after `retryAfter`, unless one of the two processes has ended by then. */
   readonly retryLater: () => void
 }
 
@@ -40,12 +44,13 @@ const retryAfter = 50
 const emptyContact = '{"v":1}'
 
 /**
- * Simulates the handshakes after which a node may send to a peer. `connect` checks that one is needed and possible,
- * `sendHello` carries the hello to the peer, `sendResponse` carries its response back, and `finish` acts on that.
+ * Simulates the handshakes after which a node may send to a peer. A handshake has four steps:
  *
- * A node is a machine. Its `member` is the process that runs on it, and `life` is that process's incarnation number.
- * Its `contacts` are the addresses of the peers that it wants to reach, and `welcomedBy` lists those that have accepted
- * its handshake.
+ * 1. `connect` checks that it is needed and possible. The peer must be in the node's `contacts`, which has the
+ *    addresses of those that the node wants to reach.
+ * 2. `sendHello` carries the node's hello to the peer.
+ * 3. `sendResponse` carries the peer's response back.
+ * 4. `finish` adds the peer to the node's `welcomedBy`, if it has accepted. From then on, the node may send to it.
  */
 export class Handshakes<Simulated extends SimulatedNode> {
   private readonly world: HandshakeWorld<Simulated>
@@ -104,13 +109,15 @@ export class Handshakes<Simulated extends SimulatedNode> {
     const { protocol } = member.codec
     const ownContact = node.contacts?.[node.id] ?? ''
     const contact = ownContact === '' ? emptyContact : ownContact
-    // How far the peer's journal had got when this node last heard from it. Runs from older replay files omit that.
+    // How far the peer's journal had got when this node last heard from it. It is undefined when the simulator repeats
+    // a run that was saved (as a replay file) before hellos had this field.
     const lastSeen = member.lastSeen?.(peer.id)
     const hello = { cluster, from: node.id, to: peer.id, diskId, protocol, contact, lastSeen }
 
+    // The peer calls this later, when the hello has arrived.
     const respond = (refusal: Refusal | undefined): void => {
-      // Count the new connection, so that the world ignores the end of an older one. Runs from older replay files do
-      // not count their connections.
+      // Count the new connection, so that the world ignores the end of an older one. The old runs without `lastSeen`
+      // did not count their connections, and must repeat exactly.
       if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
       this.sendResponse(handshake, refusal)
     }

@@ -69,9 +69,14 @@ interface Unfinished {
 /**
  * Wraps a `Store` as the state machine of a replicated member.
  *
- * The member passes it each decided command, which is a batch of encoded operations. It decodes them, checks each
- * against the cluster level and the budget, and applies it. Only the member that proposed the command has `contexts`,
- * one for each operation, through which the results reach the clients.
+ * The member passes it each decided command, which is a batch of encoded operations. Only the member that proposed the
+ * command has `contexts`, one for each operation, through which the results reach the clients. Each operation is
+ * decoded, and must pass two checks before it is applied:
+ *
+ * - The _cluster level_ is a number in the replicated state, which rises once all members run a newer release. An
+ *   operation that needs a higher level is refused.
+ * - The _budget_ exists only in Byzantine mode (PBFT), where a faulty member can propose anything. It limits the time
+ *   and memory that one command can use.
  *
  * A command may pause. `applyInSteps` then returns true, and the member calls `proceed` until that returns false. There
  * are two reasons for a pause:
@@ -161,6 +166,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     const remaining = new Operations(operations, (ahead) => prefetch(this.current, ahead))
     if (!this.waitsForMemory(control)) return this.applyFrom(remaining, contexts, 0, this.stepEnd)
 
+    // Pause before the first operation.
     this.unfinished = { remaining: remaining.rest(), contexts, completed: 0, awaitsMemory: true }
     return true
   }
@@ -263,6 +269,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     // Without a context, no client of this member waits for the result, so it needs no key-value pairs.
     const pairsMax = context === undefined ? 0 : (context.pairsMax ?? Infinity)
     const store = this.current
+    // `refuse` returns an error if the operation exceeds the budget. Only otherwise does the store run it.
     return this.budget?.refuse(store, operation) ?? store.beginFor(operation, keysLeft, pairsMax, context?.reader)
   }
 
@@ -277,8 +284,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
       return isAdmitted ? undefined : raiseRefused(operation.level)
     }
 
-    // The table of operations says which level each type needs. Operations up to `lastLegacyLevel` were released before
-    // this check existed, so they are always allowed.
+    // The table of operations has a row for each type, which says what level it needs. The levels up to
+    // `lastLegacyLevel` were released before this check existed, so their operations are always allowed.
     const needed = rowOf(withoutCaller(operation)).level
     const { level } = this.current
     return needed > Math.max(level, lastLegacyLevel) ? levelTooLow(needed, level) : undefined
@@ -324,8 +331,9 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 }
 
 /**
- * Gives the member access to incremental snapshots of the current store. It is a class because V8 reads the getters of
- * an object literal slowly, and a member reads them after every tick.
+ * Gives the member access to incremental snapshots of the current store, which have the changes `since` a revision.
+ *
+ * It is a class because V8 reads the getters of an object literal slowly, and a member reads them after every tick.
  */
 class StoreIncrements implements Increments {
   private readonly current: () => Store

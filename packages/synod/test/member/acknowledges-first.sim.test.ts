@@ -15,7 +15,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
  * committed. `applied` returns the numbers that the follower has applied.
  */
 function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; applied: () => number[] } {
-  // With a long `newsDelay`, the commit index reaches the follower only together with the next entry.
+  // `newsDelay` is how long the leader holds back a message that only announces a new commit index. With a long delay,
+  // the follower learns that the first entry is committed only from the message that brings the second.
   const cluster = new TallyCluster({ options: { acknowledgesFirst: true, newsDelay: 1000 } })
   cluster.startAll()
   cluster.run(500)
@@ -26,6 +27,7 @@ function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; ap
   cluster.node(id).disk.faults.syncTime = syncTime
 
   cluster.puts(1, 2)
+  // `decided` is the commit index. It passes the old end of the log when the first number is committed.
   cluster.run(1000, () => member.status.decided > lastIndex)
 
   return { cluster, id, applied: () => [...(cluster.machines.get(id)?.operations ?? [])] }
@@ -33,6 +35,7 @@ function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; ap
 
 test('a follower applies an entry once it has synced the next one', () => {
   const { cluster, id, applied } = afterTwoPuts(10)
+  // The follower knows that 1 is committed, but does not apply it while it syncs 2.
   expect(applied()).toEqual([])
   expect(cluster.present(id).disk.isSyncing).toBe(true)
 
@@ -46,6 +49,7 @@ test('a follower applies an entry once it has synced the next one', () => {
 test('a follower whose disk hangs still applies decided entries, and answers its callers', () => {
   const { cluster, id, applied } = afterTwoPuts(60_000)
 
+  // The follower waits at most 50 ms for its disk. The other two members are a quorum, and commit entries without it.
   cluster.run(100)
 
   expect(applied()).toEqual([1, 2])

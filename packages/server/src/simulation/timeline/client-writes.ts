@@ -26,6 +26,8 @@ import type { Mutation } from './write-tracker.ts'
  * method `applied`, and tell the history when the server is about to respond to such a write.
  */
 export function trackWritesWithoutEffect(): void {
+  // In a simulated process, the callback runs in place of the method `original`. `self` is the `WriteCall`, the
+  // server's object for one write, and `self.call.peer` says which client has sent that write.
   redirectMethod(WriteCall.prototype, 'applied', ({ process, self, original }, result: OperationResult) => {
     const { writes } = machineOf(process).site.history
     if (result.type === 'txn' && !result.succeeded) writes.appliedWithoutEffect('transaction', self.call.peer)
@@ -46,11 +48,13 @@ export function recordWrite(invocation: Invocation<Client>): unknown {
   const call = begin(invocation, { isWrite })
   if (isWrite) history.writes.began(call, branches)
 
-  const textOfResult = (result: StoreResult): Text => {
+  // `settle` calls this if the write succeeds, and shows the returned text in the timeline. `writes.settled` takes the
+  // revision that the write has created, or undefined if it has created none.
+  const settleAndDescribe = (result: StoreResult): Text => {
     history.writes.settled(call, hasWritten(result) ? result.revision : undefined)
     return resultText(result)
   }
-  return settle(call, invocation.proceed(), textOfResult, (error) => {
+  return settle(call, invocation.proceed(), settleAndDescribe, (error) => {
     // `Unknown` leaves the write in doubt. Any other error means that it has certainly not been applied.
     if (!(error instanceof Unknown)) history.writes.settled(call, undefined)
   })
@@ -58,7 +62,8 @@ export function recordWrite(invocation: Invocation<Client>): unknown {
 
 /**
  * What the call would change, as two lists of mutations: one for the case that its conditions hold, and one for the
- * case that they do not. Returns no lists if the arguments are invalid.
+ * case that they do not. Returns no lists if the arguments are invalid. A mutation has the affected keys, and the
+ * checksum of the new value, which is undefined for a delete. The invocation's `values` are the call's arguments.
  */
 function branchesOf({ self: client, method, values: [first, value] }: Invocation<Client>): Mutation[][] {
   const mutationsOf = (operation: Operation): Mutation[] => {

@@ -16,6 +16,7 @@ export function waitsOf({ name, process, site, isFinished }: Machine): string[] 
   if (isFinished) return [`${name} has finished`]
   if (!process.isAlive) return [`${name} is down`]
 
+  // The timeline is the log of events that all machines share. A `Call` in it has no `outcome` until it returns.
   const calls = site.timeline.entries.filter(
     (entry): entry is Call => entry instanceof Call && entry.process === process,
   )
@@ -23,6 +24,7 @@ export function waitsOf({ name, process, site, isFinished }: Machine): string[] 
   if (open.length === 0) return [idleText(process, calls.at(-1))]
 
   const lines = open.slice(0, callsMax).map(({ request, at }) => {
+    // Some requests can say what holds them up. A line reads: "NAME waits for CALL since TIME: REASON".
     const reason = request.waitsFor?.()
     const wait = `${name} waits for ${shortened(textOf(request.text))} since ${seconds(at)}`
     return reason === undefined ? wait : `${wait}: ${reason}`
@@ -37,6 +39,7 @@ function idleText(process: Process, lastCall: Call | undefined): string {
   const since = lastEnd === undefined ? '' : ` since ${seconds(lastEnd)}`
   const idle = `${process.host.name} has made no call${since}`
 
+  // As in Node.js, a timer or socket keeps its process alive only if it has a "ref". `someOf` lists the first few.
   const handles = [...process.handles].filter((handle) => handle.hasRef())
   const descriptions = new Set(handles.map(({ description }) => description))
   return descriptions.size > 0 ? `${idle}, and has ${someOf([...descriptions])}` : `${idle}, and waits for a promise`

@@ -14,7 +14,11 @@ import { possibleDecisions, possibleExchanges, type Input, type Peers } from './
 
 // Computes a participant's steps in the model of Ben-Or's Byzantine algorithm, by running the production class on each
 // possible input. An input is either a whole _exchange_ of votes (the reports or the proposals of one round), or other
-// participants' announcements of their decisions.
+// participants' announcements of their decisions. An exchange may include such announcements too, because a decision
+// counts as its sender's vote in all later rounds.
+//
+// In a participant's state, `waitsFor` names the exchange that it is in, and `said` has its own votes for each round.
+// `Peers` sums up what the honest participants have sent so far, which determines the possible inputs.
 
 /** A step's description, and the resulting state. */
 type Step = readonly [text: string, next: BenOrState]
@@ -64,6 +68,7 @@ export function stateWithInitialValue(value: Bit): BenOrState {
 
 /** Returns the next state, or two if the participant tosses a coin. */
 function nextStates(participant: BenOrState, input: Input): BenOrState[] {
+  // Run the handler with each side of the coin. If it does not toss the coin, both runs have the same result.
   const withZero = deliver(participant, input, 0)
   const withOne = deliver(participant, input, 1)
   return withZero.tossed ? [withZero.state, withOne.state] : [withZero.state]
@@ -83,8 +88,8 @@ function deliver(participant: BenOrState, input: Input, coin: Bit): HandlerResul
   for (const [i, decision] of input.decisions.entries()) deciders[idAt(i)] = decision
   const votes = input.votes.map((value, i): [NodeId, Choice] => [idAt(input.decisions.length + i), value])
 
-  // Put the decisions and all votes but one directly into the state (`deciders` and `heard`), as if they had arrived
-  // early. Receiving the remaining vote then completes the exchange.
+  // Put the decisions into the state's `deciders`, and all votes but one into its `heard`, as if they had arrived
+  // early. Receiving the remaining vote then completes the exchange, in a single call of the handler.
   const { round, waitsFor } = participant
   const [from, value] = present(votes[0], 'decisions alone do not complete an exchange')
   const earlyVotes = Object.fromEntries(votes.slice(1))

@@ -3,9 +3,13 @@ import type { Situation } from '../../simulator/index.ts'
 import { entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
 
 // Situations are coverage goals: things that should happen in at least some simulated runs. Those here concern
-// delegated proof of stake, in which elected producers take turns, one time slot each. With each block, its producer
-// confirms the heights from `confirmsFrom` up to the block's own. A height that a quorum has confirmed is `proposed`.
-// An `Entry` is a block together with what a node has derived from the block and its ancestors.
+// delegated proof of stake, in which stakeholders elect a "schedule" of producers, who take turns, one time slot each.
+//
+// With each block, its producer confirms the heights from `confirmsFrom` up to the block's own. For example, a producer
+// whose previous block had height 4 confirms 5 to 7 with a block at height 7. A height that a quorum has confirmed is
+// `proposed`, which is the step before it becomes final.
+//
+// An `Entry` is a block together with what a node has derived from the block and its ancestors, such as `proposed`.
 
 /** Returns a situation that is reached if `holds` is true for any block of a run. Each block is tested once. */
 function inSomeBlock(
@@ -27,13 +31,14 @@ function inSomeBlock(
  * does that when it has confirmed those heights on another branch.
  */
 function hasLeftGap({ block }: Entry, parent: Entry): boolean {
+  // `last` describes each producer's latest block on the branch.
   const previous = parent.last[block.producer]
   return previous !== undefined && block.confirmsFrom > previous.height + 1
 }
 
 /** The situations around elections and finality that simulated runs of delegated proof of stake should reach. */
 export const electionSituations: readonly Situation<Node>[] = [
-  // `electedAt` is the height of the block that elected the current producers.
+  // `electedAt` is the height of the block that elected the current producers. Above 0, they are not the initial ones.
   inSomeBlock('another schedule', (entry) => (entry.electedAt ?? 0) > 0),
   // `next` holds newly elected producers, which wait until the block that elected them, at `next.height`, is final.
   inSomeBlock(

@@ -17,8 +17,9 @@ export interface Progress<Message, Memory> {
   readonly turn: number | undefined
   /** This round's honest messages that have not been delivered yet. */
   readonly sent: readonly Sent<Message>[]
-  /** The number of late messages so far. */
+  /** How many honest messages have missed their round so far. That breaks synchrony, and `spec.late` limits it. */
   readonly late: number
+  /** The traitors' record of the honest messages so far, on which their own messages can build. */
   readonly memory: Memory
 }
 
@@ -36,9 +37,11 @@ type TakeStep<State, Message, Memory> = Take<NodeState<State>, Progress<Message,
 
 /** What the steps of one model share. */
 interface Setup<State, Message, Memory> {
+  /** Describes the algorithm: its nodes, what the traitors remember, and which messages they can send. */
   readonly spec: LockStepModel<State, Message, Memory>
   /** One instance of the algorithm for each node, in the order of the nodes. */
   readonly algorithms: readonly Synchronous<State, Message>[]
+  /** Simulated signatures, with which the traitors can sign. */
   readonly signatures: VirtualSignatures
 }
 
@@ -83,8 +86,9 @@ export function offerDeliveries<State, Message, Memory>(
   const undelivered = shared.sent.filter((message) => message.to !== to)
   const progressAfter = { ...shared, sent: undelivered, ...nextTurn }
 
-  // Try every choice of late messages, with every choice of the traitors. Many combinations lead to the same state, and
-  // only the first of those is offered.
+  // Try every choice of late messages. For each, `spec.deliveries` lists all that the node may receive: the timely
+  // messages, plus any that the traitors could add. Many combinations lead to the same state, and only the first of
+  // those is offered.
   const offered = new Set<string>()
   const lateAllowed = spec.late - lateSoFar
   for (const { timely, tooLate } of waysToDelay(shared.sent, to, lateAllowed)) {

@@ -9,6 +9,7 @@ import { raftSubject } from '../raft/index.ts'
 
 /** Each fault begins after two seconds, and lasts to the end of the run. */
 const period = { at: 2000, for: 30_000 }
+/** With `operations: 0`, the power fails at once. `spare` is the free bytes, and `a>c` is the link from a to c. */
 const faults = {
   'has lost power': { type: 'powerCut', ...period, node: 'c', operations: 0 },
   'is paused': { type: 'stall', ...period, node: 'c' },
@@ -19,7 +20,8 @@ const faults = {
 
 /**
  * Runs three members with a put every 500 ms. The values are large enough to use up a journal segment within seconds.
- * `errands` are admin operations. The liveness check (`patience`) and the final checks (`unjudged`) are skipped.
+ * `errands` are admin operations. `patience: 0` turns off the liveness check, and `unjudged` the checks at the end of
+ * the run. The checks during the run remain.
  */
 function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Outcome {
   const operation = { type: 'put', key: 'a', value: 'x'.repeat(20_000) }
@@ -35,7 +37,8 @@ function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Out
 
 test.each(Object.entries(faults))('a removal leaves a working quorum while a member %s', (_, fault) => {
   const violationAfterRemovalAt = (at: number): Outcome['violation'] => {
-    // With c failed, removing b would leave a without a quorum, so the members must refuse it.
+    // Ask a (`nodes`) to remove b (`of`), and start no new machines (`newcomers`). With c failed, that would leave a
+    // without a quorum, so the members must refuse it.
     const removeB = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
     return run(at + 3000, fault, [removeB]).violation
   }
@@ -61,7 +64,8 @@ test('the reported tolerance is true after a member has recovered', () => {
 test('the reported tolerance is true after new connections have overtaken the end of the old ones', () => {
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 25_000, without: 'all' })
   const links = ['a>c', 'c>a']
-  // The links are slow for 20 ms, and are reset within that time. The news of the reset therefore arrives late.
+  // For 20 ms, the links have a latency of 500 ms, and `flapping` resets their connections within that time. The news
+  // of the reset therefore arrives after the members have connected again, and must not count as a failure.
   const resets: Fault[] = [
     { type: 'latency', at: 2000, for: 20, links, latency: { kind: 'uniform', min: 500, max: 500 } },
     { type: 'flapping', at: 2010, for: 10, every: 100, links },

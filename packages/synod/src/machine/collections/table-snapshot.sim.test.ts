@@ -19,6 +19,7 @@ test('snapshots and digests depend on the entries, and not on the order of write
   run(a, (rows) => rows.set(7, 1))
   run(b, (rows) => rows.set(8, 1))
 
+  // The old state and the two new ones all have different checksums.
   const sums = [digestBefore, a.digest(), b.digest()].map((digest) => digest.step()?.sum)
   expect(new Set(sums).size).toBe(3)
 })
@@ -36,6 +37,7 @@ test('a damaged snapshot, or one with an undeclared table, is refused and leaves
     withSwappedRows: text.replace('1\t0\n2\t0', '2\t0\n1\t0'),
   }
 
+  // `install` loads a snapshot into the storage. Parts of three bytes make it arrive cut in the middle of its rows.
   for (const damaged of Object.values(damagedTexts))
     expect(() => install(storage, encodeUtf8(damaged), { partBytes: 3 })).toThrow(Malformed)
   const withUndeclaredTable = text.replace('rows', 'other')

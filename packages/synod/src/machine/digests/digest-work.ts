@@ -2,22 +2,25 @@ import { encodeUtf8, type Checksum } from '../../core/index.ts'
 import type { DigestSource } from '../storage.ts'
 import type { OwnDigest } from './digests.ts'
 
-// A _digest_ is a checksum of the state, which members compare. It covers the state's snapshot. If equal states may have
-// different snapshots, it also has a second checksum, of the state's _content_, which does not depend on their format.
+// A _digest_ is a checksum of the state, which members compare. It covers the state's snapshot. Some machines can write
+// different snapshots of equal states. Their digest has a second checksum, of the state's _content_: a description of
+// the state that does not depend on the snapshot's format.
 
 /** A digest is computed in steps, so that it does not block the member. Each step reads this many characters. */
 const lengthPerStep = 64 * 1024
 
+/** The `sum` and `length` of the snapshot, and the checksum of the `content`. The caller adds the log index. */
 type Computed = Omit<OwnDigest, 'index'>
 
 /**
  * Reading the content visits an object once for each reference to it, so the content can be far longer than the
- * snapshot. The checksum of the content is given up beyond this multiple of the snapshot's length.
+ * snapshot. If it is more than this many times as long, we stop reading it, and its checksum is null.
  */
 const contentPerSnapshotMax = 32
 
 /** Computes the digest of an immutable state in small steps. */
 export class DigestWork implements DigestSource {
+  /** The paused computation. Each `next` hashes one text and yields its length, and the last one returns the digest. */
   private readonly steps: Generator<number, Computed>
   private readonly checksum: Checksum
 
@@ -30,7 +33,7 @@ export class DigestWork implements DigestSource {
     this.steps = this.compute(texts, content)
   }
 
-  /** Returns the digest once it is complete. */
+  /** Hashes about `lengthPerStep` more characters. Returns the digest if it is complete, and otherwise undefined. */
   step(): Computed | undefined {
     for (let read = 0; read < lengthPerStep;) {
       const next = this.steps.next()

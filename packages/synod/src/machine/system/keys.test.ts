@@ -9,10 +9,12 @@ import {
 // A command that repeats an idempotency key gets the first outcome, until the key's _retention_ of 100 ms has passed.
 //
 // The machine's state is a text, to which a command appends `add`. `run` returns the new text, the message of the
-// command's error, or the code of any other outcome.
+// command's error, or the code of any other outcome. `withKey(name, { time })` gives the command a key, and says when
+// it is proposed, in milliseconds.
 
 test.each([
-  // Normally, another command is recognized by its fingerprint, which is the proposer's hash of it. The default is 0.
+  // A key must not be reused for another command. Normally, members notice that by the command's fingerprint, a hash
+  // that its proposer computes. In these tests, the first command has the fingerprint 0.
   { faults: 'crash', newMachine: () => new TextMachine(), fingerprintOfOtherCommand: 1 },
   // A lying member could copy the first command's fingerprint, so the other command must be refused even then.
   { faults: 'Byzantine', newMachine: machineUnderPbft, fingerprintOfOtherCommand: 0 },
@@ -41,7 +43,7 @@ test.each([
 )
 
 test('a full table of keys refuses new ones, and a large result is not applied twice', () => {
-  // One key fills the table.
+  // The table is full once the length of its keys and their outcomes reaches `keysLength`. So one key fills this one.
   const tester = machineWithLimits({ keysLength: 1 })
   const large = { add: 'x'.repeat(20_000) }
 

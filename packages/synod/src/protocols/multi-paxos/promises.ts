@@ -7,6 +7,9 @@ import type { MultiPaxosContext } from './multi-paxos-context.ts'
 // Building, sending and collecting promises (phase 1b). A promise reports the values that its sender has accepted in
 // slots that it has not decided. It comes in parts if those values do not fit into one message. Each part covers the
 // slots from its `from` to its `through`, and the candidate asks for the next part with another `prepare`.
+//
+// `state.promised` is the highest ballot that this member has promised. On a candidate or a leader, that is its own
+// ballot, and `state.promises` says how much of each member's promise has arrived.
 
 /** The promise with the undecided values from slot `first` on, as many as fit into one message. */
 export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
@@ -50,8 +53,9 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
   if (!isInTransit(env, to)) {
     env.send(to, message)
 
-    // The link is idle. So if this very part was sent before, it has arrived, and the candidate has dropped it, perhaps
-    // because its disk is full. Send no empty part then, so that the candidate times out and another can be elected.
+    // `largePromise` identifies the large part that was sent last. If that was this very part, it has arrived, since
+    // the link was idle. Yet the candidate asks again, so it has dropped the part, perhaps because its disk is full.
+    // Send no empty part then, so that the candidate times out and another can be elected.
     const { round } = state.promised
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
@@ -82,7 +86,10 @@ export function promisers({ state }: MultiPaxosContext): Record<NodeId, boolean>
   return complete
 }
 
-/** On the leader, asks for the promises that are still incomplete, because a later membership may need them. */
+/**
+ * On the leader, asks for the promises that are still incomplete. A quorum was enough to win, but after a membership
+ * change, the members that have promised may no longer be a quorum.
+ */
 export function prepareRest(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   for (const id of membersOf(state.activeMembership.membership)) {

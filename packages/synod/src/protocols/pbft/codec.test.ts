@@ -51,6 +51,7 @@ test('messages and records survive a round trip', () => {
   )
 })
 
+// A bundle carries several messages for one peer.
 test('oversized and nested bundles are rejected', () => {
   const fetch = { type: 'fetch', after: 1 } as const
   const inner = { type: 'bundle', messages: [fetch] } as const
@@ -61,6 +62,7 @@ test('oversized and nested bundles are rejected', () => {
     expect(() => pbftCodec.readMessage(new Reader(...messageBytes(bundle), crc32))).toThrow(Malformed)
 })
 
+// An offer only describes a snapshot. The snapshot's file travels as the message's attachment, and a bundle has none.
 test('an offer inside a bundle is malformed, because it would be installed without its file', () => {
   const state = initialState(['a', 'b', 'c', 'd'])
   const snapshot = {

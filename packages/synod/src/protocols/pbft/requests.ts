@@ -21,6 +21,9 @@ import { digestOf, requestStatement } from './statements.ts'
 // `state.queues`.
 //
 // A request's `content` is either `operations`, from clients, or `contact`, which is the member's own metadata.
+//
+// The file has three parts: `request` sends this member's own requests, `onRequest` receives those of the others, and
+// `forgetExecuted` drops both kinds once they are executed.
 
 /** Maximum number of times that a command is deferred to collect more operations. */
 const deferralsMax = 5
@@ -78,8 +81,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const signed: Request = { type: 'request', command, content, signature }
 
   if (after === undefined) {
-    // The three ages count how long the request has waited. They decide when to resend it, and when to blame the
-    // primary.
+    // The three ages count how long the request has waited. They decide when to resend it, and when to suspect that the
+    // primary is ignoring it.
     state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
   } else {
     enqueue(state, { request: signed, digest, after, age: 0 })
@@ -87,7 +90,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // Remember the first request number since the start, to tell this run's requests from those before a restart.
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
 
-  // The reads in progress began before this request, so they can be served once it is decided.
+  // A linearizable read waits for a request that this member has signed after the read began. So each read that has no
+  // such request yet can be served once this one is decided.
   for (const pending of state.reads) pending.request ??= command.sequence
 
   // The primary sends its own request later, together with the pre-prepare (§4.2). But while it is `changing` to a new
@@ -127,10 +131,12 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isFromFormerMember && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
 
+  // The first reason to keep the request.
   const isNew = !isFromFormerMember && hasPlaceFor(pbft, message, after, from) && isNewRequest(state, message)
   // Return early where possible, because the digest and the signature are costly.
   if (!isNew && state.missing.length === 0) return []
 
+  // The second reason. `hasRoomFor` applies the limit on the memory that stored requests may take.
   const digest = digestOf(env, command, message.content)
   const blockedSequences = state.missing.filter(
     (sequence) => isNeededFor(state, sequence, digest) && hasRoomFor(state, sequence, message),
@@ -179,8 +185,8 @@ function keepUntilExecuted(pbft: PbftContext, message: Request, digest: Digest, 
     return
   }
 
-  // The age of a new request starts at 0. Only the simulator sets `blamesUnforwarded`, to replay runs that were
-  // recorded by old versions. In those, a request inherited the age of the one that it replaced.
+  // The ages of a new request start at 0. In old versions, it inherited `ageOfOrigin` from the one that it replaced.
+  // The option `blamesUnforwarded` brings that back. Only the simulator sets it, to replay runs of those versions.
   const ageOfOrigin = options.blamesUnforwarded === true ? (state.waiting[origin]?.ageOfOrigin ?? 0) : 0
   state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
 }
@@ -197,6 +203,7 @@ export function forgetExecuted(pbft: PbftContext): void {
 
   for (const [origin, waiting] of Object.entries(state.waiting))
     if (isExecuted(state, waiting.request) || !isMember(state, origin)) delete state.waiting[origin]
+  // A queued request can now take the place of the one that it comes after.
   for (const origin in state.queues) advanceQueue(state, origin)
 
   // The view-change timer must keep running during a view change, and while the awaited request is not executed.

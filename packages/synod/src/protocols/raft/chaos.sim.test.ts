@@ -7,7 +7,10 @@ import type { Dangers } from '../../lab/log-engine/suite/random-world.ts'
 // once the faults end. Method: `chaos(seed)` plays one random run, and checks all invariants after every event. It also
 // counts the situations that it has met, which shows that the runs really reach them.
 
-/** Plays the seeds from 1 to `seeds`, and returns how often each situation occurred. */
+/**
+ * Plays the seeds from 1 to `seeds`, and returns how often each situation occurred. `dangersOf` says what a run has
+ * besides the usual faults: disk `damage`, membership `changes`, or both.
+ */
 function playSeeds(seeds: number, dangersOf: (seed: number) => Dangers): Record<string, number> {
   const counts: Record<string, number> = {}
   for (let seed = 1; seed <= seeds; seed++) {
@@ -52,6 +55,8 @@ test('random membership changes violate no invariant', () => {
   // `joint` and `left` count entering and leaving a joint membership. A membership is `taken back` when a member
   // returns to an earlier one.
   const changes = ['changed', 'joint', 'left', 'promoted', 'taken back', 'installed']
+  // Reasons to refuse a change. It is `too-early` until the leader has committed an entry of its own term, and
+  // `pending` means that the previous change is not complete.
   const refusals = ['too-early', 'pending', 'exists', 'unknown-member', 'not-learner']
   for (const situation of [...changes, ...refusals]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(5)
 })

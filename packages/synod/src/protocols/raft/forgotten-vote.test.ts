@@ -2,21 +2,16 @@ import { describe, expect, test } from 'vitest'
 import { mayAcknowledge, report, withDamagedB } from '../../../test/fixtures/raft/peer-reports.ts'
 import type { AppendEntries } from './messages.ts'
 
-// A member that may have forgotten a vote acknowledges nothing until that vote can elect nobody. b loses the end of its
-// journal, and asks its peers for _reports_ of their terms, log lengths and memberships. The tests play those peers:
-// `report('abc')` is the report of a peer in term 1 that has two entries, and knows the members a, b and c.
-//
-// b may acknowledge again in two cases:
+// A member that has lost the end of its journal may have forgotten a vote. It must acknowledge no entries until that
+// vote can elect nobody. To find out, it asks its peers for _reports_ of their terms, log lengths and memberships. It
+// may acknowledge again in two cases:
 //
 // - All peers have reported. No forgotten vote can be for a later term than theirs.
-// - The leader has committed an entry beyond the length that it reported, without b's help. A quorum then has an entry
-//   that any candidate from before the loss lacked, and refuses that candidate.
+// - The leader has committed an entry beyond the length that it reported, without this member's help. A quorum then has
+//   an entry that any candidate from before the loss lacked, and refuses that candidate.
 //
-// `withDamagedB('abc')` is a cluster in which a leads term 1, and b is isolated, so that it gets only what a test hands
-// it. In b's `repair` state, `hardState` says that b may acknowledge, and `awaiting` lists the peers that have not
-// reported. Once `bounded` is true, `through` is the highest index that the lost log can have reached.
-//
-// `world.partition(group)` connects only the members of that group, and `world.run` takes milliseconds.
+// In `withDamagedB('abc')`, a leads term 1, and b is the damaged member. b is isolated, so it gets only what a test
+// hands it. `report('abc')` is the report of a peer in term 1 that has two entries, and knows the members a, b and c.
 
 /** A leader's heartbeat. Its round is arbitrary. */
 function heartbeat({ leaderCommit, term = 1 }: { leaderCommit: number; term?: number }): AppendEntries {
@@ -31,6 +26,7 @@ describe('with a silent peer', () => {
     // The leader has committed nothing beyond the two entries that it reported.
     world.raft('b').receive(heartbeat({ leaderCommit: 2 }), 'a')
 
+    // `hardState` says whether b may acknowledge, and `awaiting` lists the peers that have not reported.
     expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['e'] })
   })
 
@@ -41,6 +37,7 @@ describe('with a silent peer', () => {
     world.raft('b').receive(report('abcde'), 'a')
     world.raft('b').receive(heartbeat({ leaderCommit: 3 }), 'a')
 
+    // b may acknowledge. It also knows a bound for its loss: the lost log can have reached only `through` index 2.
     expect(world.state('b').repair).toMatchObject({ hardState: true, bounded: true, through: 2 })
   })
 
@@ -68,7 +65,8 @@ describe('with a silent peer', () => {
   test('an idle leader appends the entry that the repair needs', () => {
     const world = withDamagedB('abcde')
 
-    // e stays silent, and no client proposes anything. So only a no-op can be committed beyond the leader's report.
+    // Connect all members but e, which thus never reports, and run for 500 ms. No client proposes anything, so only a
+    // no-op can be committed beyond the leader's report.
     world.partition(['a', 'b', 'c', 'd'])
     world.run(500)
 
@@ -91,6 +89,7 @@ test('the repair finishes if the third voter fails after its report', () => {
   const world = withDamagedB('abc')
   world.raft('b').receive(report('abc'), 'c')
 
+  // c is cut off, so a can commit nothing without b. But once a has reported too, b has the reports of all its peers.
   world.partition(['a', 'b'])
   world.run(500)
 

@@ -1,7 +1,10 @@
 /**
  * Members compute the same results only if they have the same code, the same JavaScript runtime, and the same version
  * of the machine's library, such as SQLite. Each member publishes these facts in its metadata, as short texts called
- * _features_. A feature is a prefix followed by a value. This module reads those values.
+ * _features_. A feature is a prefix followed by a value. This module reads those values from the membership, whose
+ * `contacts` have each member's metadata.
+ *
+ * `perMembership` wraps a function, and caches its result until the membership changes.
  *
  * @module
  */
@@ -54,8 +57,8 @@ export const differingLibraries: (membership: Membership) => string | undefined 
  * numbers, and compares only _dialects_. A dialect is the description of a library's behavior that ends its name, such
  * as the part in parentheses in `SQLite 3.50.4 (15-digit floats, text keeps NUL)`.
  *
- * The result is false if a member has started but publishes no library. Such a member runs a Synod release that knows
- * nothing of dialects, and so could not treat commands as the other members would.
+ * The result is false if any member has started but publishes no library, even if the others differ. Such a member runs
+ * a Synod release that knows nothing of dialects, and so could not treat commands as the other members would.
  */
 export const hasDialects: (membership: Membership) => boolean = perMembership((membership) => {
   const started = membersOf(membership).filter((member) => hasStarted(membership, member))

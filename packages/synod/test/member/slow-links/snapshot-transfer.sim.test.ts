@@ -9,6 +9,8 @@ import { exactly, regionalLink, startLedByA } from '../../fixtures/member/slow-l
 // time. `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops it
 // by returning false.
 
+// When no chunk arrives for a while, the follower repeats its requests. After a stall, the new chunks then queue behind
+// the duplicates. If the follower took that wait for another stall, it would cause more duplicates, again and again.
 test('a snapshot transfer stops repeating its requests once a stalled link has recovered', () => {
   // This models a link of 10 Mbit/s. To keep the test small, the chunks and the bandwidth are both divided by 32.
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 10, keepEntries: 1, chunkBytes: 8192 }
@@ -23,7 +25,7 @@ test('a snapshot transfer stops repeating its requests once a stalled link has r
   timeWrites(['a'], { bytes: 4, count: 30, interval: 10 })
   cluster.run(1000)
 
-  // The 21st chunk takes three seconds to arrive. The link is restored at the next frame.
+  // The 21st chunk takes three seconds on the link from a to c. The link is restored at the next frame.
   const stall = { latency: exactly(3000) }
   let chunks = 0
   cluster.onFrame = (_from, _to, frame) => {

@@ -14,14 +14,15 @@ import {
 } from '../../fixtures/replicate/sales-deployment.ts'
 
 // With `execution: 'leader'`, only the leader runs a command, and the members store its writes. Their code may then
-// differ, so a rolling deployment fails no call. `deployUnderLoad` restarts each member in turn with other code while
-// callers keep the others busy, and fails unless every call succeeds and is stored once.
+// differ, so a rolling deployment fails no call.
 //
-// `replicas.deploy(member, code)` starts a member with that code, by default the simulation's `machine`. With
-// `upgradeFrom`, members begin with that code.
-//
-// The machines have one command, `sell`, which stores a receipt such as "fixed 9f3a…". Its first word shows which code
+// The machines have one command, `sell`, which stores a receipt such as "fixed 9f3a". Its first word shows which code
 // ran the command. It ends with a random ID, which members that ran the command themselves would not agree on.
+//
+// `replicas.deploy(member, code)` restarts a member with that code, by default the simulation's `machine`.
+// `deployUnderLoad` deploys each given code on one member after another, while callers keep the others busy. It fails
+// unless every call succeeds and is stored once. It returns the receipts' first words, with each run of equal words
+// reduced to one.
 
 /** A `collections` machine with `execution: 'leader'`, whose receipts have this word and a random ID. */
 function salesInTablesOnLeader(word: string) {
@@ -36,8 +37,7 @@ test.each([
   const machine = machineWith('wrong') as ReturnType<typeof salesInDatabase>
 
   await simulateReplicas({ ...withoutFaults, engine, machine }, async (replicas) => {
-    // Deploy the fix, and then roll it back. Receipts that begin with wrong, wrong, fixed, fixed, wrong would give the
-    // words wrong, fixed, wrong.
+    // Deploy the fix, and then roll it back.
     const words = await deployUnderLoad(replicas, [machineWith('fixed'), machine])
 
     // The leader's code decides the word. While the members' code differs, a change of leader can bring a word back.
@@ -46,10 +46,11 @@ test.each([
 })
 
 const migrations = [createSales, 'ALTER TABLE sales ADD note TEXT']
-/** Lets `sell` run in the new code while the cluster still has version 1. */
+/** Lets `sell` run in the new code while the cluster still has version 1. It would otherwise wait for version 2. */
 const rollout = { from: 1, to: 2, commands: { sell: true } }
 
-// The new code declares `rollout` in both cases. In the second, it also brings the old code along as `previous`.
+// The new code declares `rollout` in both cases. In the second, it also brings the old code along as `previous`, which
+// runs until all voters support the new version.
 test.each([
   { option: 'rollout', extraOptions: {} },
   { option: 'previous', extraOptions: { previous: salesInDatabase('v1') } },
@@ -82,6 +83,7 @@ test('a machine with an immutable state is converted to collections that run on 
     queries: { sales: ({ sales }) => Array.from(sales, ([, text]) => text) },
   })
 
+  // The members begin with the code in `upgradeFrom`. Then only a gets the new code, and after `upgrade` all have it.
   await simulateReplicas({ ...withoutFaults, machine, upgradeFrom: previous }, async (replicas) => {
     await replicas.replica('a').commands.sell('before')
     replicas.deploy('a')
@@ -95,7 +97,7 @@ test('a machine with an immutable state is converted to collections that run on 
 })
 
 // With `execution: 'all'`, every member runs the command, so the fixed member c stores a different receipt.
-test('a member that diverges after a fix suggests the option', async () => {
+test('a member that diverges after a fix suggests running commands on the leader', async () => {
   const run = simulateReplicas({ ...withoutFaults, machine: salesInTables('all', () => 'wrong') }, async (replicas) => {
     await replicas.replica('a').commands.sell({ item: 'tea' })
     const fixed = salesInTables('all', () => 'fixed')

@@ -18,9 +18,13 @@ export function valueText({ slot, value }: Proposal): string {
   return slot === 1 && value.command === undefined ? noOp : contentText(value, noOp)
 }
 
-/** Labels a message. `kind` chooses its style, and `fields` is what the student sees when inspecting it. */
+/**
+ * Labels a message. `fields` is what the student sees when inspecting it. `kind` chooses its style: `asks` is for the
+ * messages of an election, `gives` for those that carry or acknowledge values, and `beat` for heartbeats.
+ */
 export function meaningOf(message: Message): Meaning {
   switch (message.type) {
+    // A canvass is like Raft's Pre-Vote, and `support` is its response.
     case 'canvass':
       return { kind: 'asks', text: `would you promise round ${message.round}?`, fields: { round: message.round } }
     case 'support':
@@ -55,6 +59,7 @@ export function meaningOf(message: Message): Meaning {
       const slots = message.slots.join(', ')
       const text = `accepted ${message.slots.length > 1 ? 'slots' : 'slot'} ${slots}`
       const fields = { ballot: ballotText(message.ballot), slots }
+      // Without slots, this is the response to a heartbeat.
       return { kind: slots === '' ? 'beat' : 'gives', text, isResponse: true, fields }
     }
     case 'chosen':

@@ -1,5 +1,8 @@
-// Draws the kind of each admin operation of a simulated Raft or Multi-Paxos run, such as `addVoter` or `transfer`. Some
-// runs have "strikes": faults that wait for a particular moment, such as a membership change. Those need other kinds.
+// Randomly draws the kind of each admin operation of a simulated Raft or Multi-Paxos run, such as `addVoter` or
+// `transfer`. This happens before the run, so it is not known which of the earlier operations will have succeeded.
+//
+// Some runs have "strikes": faults that wait for a particular moment, such as a membership change. A refused change
+// would trigger no strike, so those runs choose their kinds more carefully.
 
 import { choose, present, random, type RandomState } from '../../../core/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
@@ -85,7 +88,8 @@ export class KindsWithStrikes {
     if (type === 'promote') this.learners--
     if (type !== 'replace') return
 
-    // A `replace` leaves at least one of the old voters, and promotes either all learners or none.
+    // A `replace` makes several changes at once. `count` voters leave, but at least one stays. If `demoted` is true,
+    // they become learners. The nodes in `added` become voters, and either all learners or none are promoted.
     const leaving = Math.min(operation.count, this.voters - 1)
     const promoted = operation.promoted.length === 0 ? 0 : this.learners
     this.voters += operation.added.length + promoted - leaving

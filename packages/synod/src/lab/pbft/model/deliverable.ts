@@ -5,6 +5,8 @@ import { viewChangeOf } from './messages.ts'
 
 // The network of the PBFT model. A message that was sent can be delivered at any later time, and faulty replicas may
 // send anything that they can sign. A `Claim` is a value for the model's only sequence number, in a particular view.
+// `viewChangeOf(by, view, prepared)` builds the message in which the replica `by` asks for a view, and reports the
+// claim that it has prepared, or null for none.
 
 /** All messages that a replica can receive in a state: those already sent, and any that faulty replicas can sign. */
 export class Deliverable {
@@ -46,7 +48,10 @@ export class Deliverable {
     return signers
   }
 
-  /** Whether a faulty replica could assemble a prepared certificate for this claim. */
+  /**
+   * Whether a faulty replica could assemble a prepared certificate for this claim. That takes a quorum, in which the
+   * primary's proposal counts as one vote, and the rest are prepares.
+   */
   private isProvable(claim: Claim): boolean {
     return this.isProposed(claim) && this.signers('prepare', claim).length >= quorum - 1
   }
@@ -75,7 +80,7 @@ export class Deliverable {
     return this.viewChangesFrom(view).length
   }
 
-  /** The inherited value of each new-view message that has been sent for this view. */
+  /** For each new-view message sent for this view: the value that it carries over from earlier views, or null. */
   sentNewViews(view: View): readonly (Value | null)[] {
     return this.sent.flatMap((message) => (message.type === 'newView' && message.view === view ? [message.value] : []))
   }

@@ -14,8 +14,9 @@ test('more than f Byzantine nodes can violate agreement', () => {
   ] as const
   for (const { nodes, value } of sides) for (const id of nodes) world.ask(id, (benOr) => benOr.propose(value))
 
-  // The Byzantine p5 and p6 vote with each side. So each honest node gets four votes for its own value, and its fifth
-  // vote comes from an opponent.
+  // Two nodes are Byzantine, although f is 1: p5 and p6 vote with each side. So each honest node gets four votes for
+  // its own value, and its fifth vote comes from an opponent. Four are enough to propose and to decide, which both take
+  // more than (n + f) / 2 = 3.5 equal votes. `world.ask` calls a method of one node.
   for (const type of ['report', 'proposal'] as const) {
     for (const { nodes, value, opponent, opposite } of sides) {
       for (const to of nodes) {

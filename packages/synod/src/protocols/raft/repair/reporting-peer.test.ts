@@ -3,16 +3,17 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { NodeId } from '../../../core/index.ts'
 import type { RequestVote } from '../messages.ts'
 
-// A member under repair asks its peers for reports of their memberships (`askTerm`), and does not wait for a member
-// that all of them report as removed. So a peer must never vote for such a member, and must have the removal on its
-// disk before it reports.
+// A member that has lost part of its disk is "under repair". It sends `askTerm` to its peers, and waits until each has
+// reported its term and its memberships. It does not wait for a member that all of them report as removed. So a peer
+// must never vote for such a member, and its journal must say that the removal is committed before it reports.
 
 test('a leader without disk space writes nothing for a report while the membership is unchanged', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   const { journal } = world.member('a')
   world.elect('a')
-  // A report needs the journal to say that the membership is committed. Write that while there is still space.
+  // While there is still space, write the commit index to the journal. That records the membership as committed.
   world.raft('a').persistDecided()
+  // Commit an ordinary entry. The commit index in the journal is now out of date, but it still covers the membership.
   world.propose('a', 1)
   world.deliver()
   // This is how the host tells Raft that the disk is full.
@@ -77,6 +78,7 @@ describe('a removed candidate', () => {
   test('is told apart from a new member, which has entries that the voter lacks', () => {
     const world = afterRemovalOfD()
 
+    // c does not know e either. But e's log is longer than c's two entries, so one of its entries may have added e.
     expect(askCForVote(world, { candidate: 'e', lastLogIndex: 4 })).toBe(true)
   })
 })
