@@ -4,6 +4,13 @@ import { checkpointLost, type SegmentFile, type SegmentHead } from './format.ts'
 // The journal is stored in files of fixed size, called _segments_. Each begins with a _head_, which summarizes the
 // state at that point, and ends with a copy of the head. An _offset_ counts the bytes of one file, and a _position_
 // counts the record bytes of the whole journal.
+//
+// This file uses these fields of a head:
+//
+// - `id`: the segment's number, which is also in its file name.
+// - `start`: the position of the segment's first record.
+// - `index`: the last log index when the segment began, or `checkpointLost` if the head was unreadable.
+// - `length`: the size of the head itself.
 
 const segmentFilePattern = /^journal-\d{10}$/
 /** A new file has this name until it is complete and synced. */
@@ -138,9 +145,11 @@ export class Segments {
    * Returns the log index up to which to compact, so that the journal shrinks to at most `bytes`. `position` is the
    * journal's end. If no compaction is enough, it returns the index that releases the most.
    *
-   * Compacting up to a segment's `index`, the last log index when it began, releases all segments before it. So this
-   * looks for the oldest segment that starts within `bytes` of the end. It skips any segment whose head was unreadable
-   * (`checkpointLost`), because the journal's first segment must have a head.
+   * Compacting up to a segment's `index` releases all segments before it. So this looks for the oldest segment that
+   * starts within `bytes` of the end. For example, with segments that start at 0, 100 and 200, an end at 250, and a
+   * limit of 160 bytes, it returns the second segment's `index`, which leaves 150 bytes.
+   *
+   * It skips any segment whose head was unreadable, because the journal's first segment must have a head.
    */
   indexWithin(bytes: number, position: number): number {
     const candidates = this.inUse.filter((segment) => segment.index !== checkpointLost)
@@ -255,6 +264,8 @@ export class Segments {
     this.isMaintaining = true
     const name = segmentFileName(this.nextId)
     const done = (error: DiskError | undefined): void => this.onPrepared(error)
+
+    // Only files of the usual size are reused, so a segment that must be larger always gets a new file.
     const oldest = this.released[0]
     if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
     else this.reuse(oldest, name, done)

@@ -54,7 +54,10 @@ export class Sessions {
   private readonly sessions = new Map<number, Session>()
   /** The number of the newest session. */
   private newestNumber = 0
-  /** The session that is known to be at the end of `sessions`, so that its next command need not move it there. */
+  /**
+   * The session of the latest command, or undefined if a session was opened since. It is already at the end of
+   * `sessions`, so its next command need not move it there.
+   */
   private lastUsed: Session | undefined
 
   /** Opens a session for a member, closes those of its earlier starts, and returns the new session's number. */
@@ -178,11 +181,13 @@ function writtenSession(number: number, { member, opening, lowest, outcomes }: S
 function writtenOutcome(outcome: Outcome): Outcome {
   if (outcome.type !== 'answer') return outcome
 
-  const { type, answer, strict = false } = outcome
-  // A short JSON answer is always kept, and needs no `strict` flag.
+  // The flag `strict` says that the answer may contain values beyond JSON, such as a `Map`. Only commands in the format
+  // of the earliest releases lack it.
+  const { type, answer, strict: mayBeBeyondJson = false } = outcome
+  // A short JSON answer is always kept, and is written without the flag.
   if (isShortPlain(answer, writtenAnswerMax)) return { type, answer }
 
-  // With `strict`, a short answer is also kept if it is undefined, or has values beyond JSON.
-  const isKept = strict && (answer === undefined || isShortValue(answer, writtenAnswerMax))
+  // Any other answer needs the flag. It is kept if it is undefined or short.
+  const isKept = mayBeBeyondJson && (answer === undefined || isShortValue(answer, writtenAnswerMax))
   return isKept ? outcome : { type: 'forgotten' }
 }

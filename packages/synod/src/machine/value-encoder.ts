@@ -4,6 +4,8 @@ import { NotPlain } from './plain/plain-value.ts'
 
 // Writes values that JSON cannot carry in a _tagged form_: JSON in which every array begins with a letter for its type.
 // The tags are `a` (array), `m` (Map), `s` (Set), `d` (Date), `n` (BigInt) and `b` (Uint8Array, in base64).
+//
+// For example, `[1, 2]` is written as `["a",1,2]`, `5n` as `["n","5"]`, and `new Map([['x', 1]])` as `["m","x",1]`.
 
 // Every supported platform has this, but this module is compiled without any platform's types.
 declare function btoa(binary: string): string
@@ -19,8 +21,11 @@ export class Encoder {
   isRich = false
   /** The field names and indexes that lead to the value being written, for error messages. */
   private readonly path: (string | number)[] = []
+  /** Names the whole value in error messages, such as "command". */
   private readonly what: string
+  /** How deeply objects may be nested. */
   private readonly depthLimit: number
+  /** About how many more characters may be written before the value is refused as too long. */
   private lengthLeft: number
 
   constructor(what: string, depthLimit: number, lengthMax: number) {

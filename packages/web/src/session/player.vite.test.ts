@@ -3,6 +3,7 @@ import { openFiveMemberRaft, openRun } from '../../test/fixtures/session/student
 import { plain } from '../recording/phrase.ts'
 
 // The player moves through a run: it seeks to a simulated time (`goTo`), or plays as real time passes (`tick`).
+// `player.at` is the time that it shows, and `player.record` is the run as far as it has been simulated.
 // `#s=NAME&run=broken` opens a lesson's run with one rule of the protocol switched off.
 
 test('seeking far ahead does not block, and a later seek supersedes it', async () => {
@@ -17,6 +18,7 @@ test('seeking far ahead does not block, and a later seek supersedes it', async (
 
   expect(player.at).toBe(2000)
   expect(player.seek).toBe(undefined)
+  // The simulation toward the far time was abandoned.
   expect(player.record.now).toBeLessThan(100_000)
 })
 
@@ -35,6 +37,8 @@ test.each([
     // Play until the player pauses by itself.
     player.isPlaying = true
     while (player.isPlaying && player.at < 10_000) player.tick(500)
+
+    // The `story` lists the run's events. The player must have paused at a key event, whose text is the headline.
     const event = player.record.story.findLast(({ at, isKeyEvent }) => isKeyEvent === true && at === player.at)
     expect(plain(event?.phrase ?? [])).toMatch(headline)
   }

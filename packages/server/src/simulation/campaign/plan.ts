@@ -94,14 +94,18 @@ function drawNarrowLinks(random: RandomState, names: readonly string[]): Bottlen
   }))
 }
 
-/** Draws an overload for a cluster with the narrow links above, which determine its capacity. */
+/** Draws an overload, which is more writes than the cluster can take, for a cluster with the narrow links above. */
 function drawOverload(random: RandomState): Overload {
   return {
+    // Those links carry 25 writes of this size per second.
     capacity: 25,
     valueBytes: 50_000,
+    // The burst has as many writes as the cluster completes in this time.
     burstSeconds: pick(random, [0, 2, 6]),
+    // The members to which the writers connect.
     through: pick(random, ['leader', 'follower', 'all']),
     timeoutMs: pick(random, [2000, 3000]),
+    // Whether the writers send their timeout along with each call.
     hasDeadline: chance(random, 0.7),
   }
 }

@@ -20,6 +20,7 @@ function entriesText(entries: readonly EntryOrChange[]): () => string {
 
   const format = ({ key, value, type }: (typeof copies)[number]): string =>
     type === 'delete' ? `${quoted(key)} deleted` : `${quoted(key)} = ${quoted(value)}`
+  // `someOf` joins the texts with commas, and says how many of the `length` entries are left out.
   return () => `[${someOf(copies.map(format), length)}]`
 }
 

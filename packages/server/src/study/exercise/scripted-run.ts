@@ -13,7 +13,8 @@ import { watched, type Watchdog } from './watchdog.ts'
 /**
  * Plays one script of `synod exercise` against a student's class, and resolves with undefined if it passes. A script is
  * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes. `scripted` is that
- * scenario, and the interface `Script` has the commands that it can give.
+ * scenario, and the interface `Script` has the commands that it can give. `attempt` has the exercise and the student's
+ * class.
  *
  * A monitor checks every step of the student's nodes. The script goes on after the first mistake (the monitor's
  * `finding`), and ends at the first real damage (its `violation`), such as two different decisions.
@@ -22,6 +23,7 @@ export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   scripted: Scripted<State, Message>,
 ): Promise<Failure | undefined> {
+  // `watched` may repeat the run. With the watchdog, it reports an endless loop in the student's code as a mistake.
   return watched((watchdog) => new ScriptedRun(attempt, scripted.nodes, watchdog).play(scripted))
 }
 
@@ -35,6 +37,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   private readonly monitor: Monitor<State, Message>
   /** Records each event for the replay file: `step` describes an event, and `node` a node's state after it. */
   private readonly tape: StepTape
+  /** Builds the `Failure` that the student is shown. */
   private readonly report: ScriptReport<State, Message>
   private readonly network: ScriptedNetwork<Message>
   private readonly machines: ReadonlyMap<NodeId, ScriptedMachine>
@@ -76,6 +79,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     return present(this.monitor.state(id), `${id} has started`)
   }
 
+  /** The values that the node has decided since its latest start. */
   decided(id: NodeId): readonly unknown[] {
     // The monitor keeps decisions across restarts, and `incarnation` counts a node's starts. A no-op has no command.
     const { decided, incarnation } = present(this.monitor.nodes.get(id), `${id} has started`)
@@ -240,6 +244,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     return {
       self: id,
       send,
+      // Elsewhere, only `sendAhead` does not wait for the disk. Here records are durable at once, so the two are equal.
       sendAhead: send,
       persist: (record) => void machine.disk.push(copy(record)),
       setTimer: (timer, min, max) => machine.setTimer(timer, Math.ceil(min + random(this.generator) * (max - min))),

@@ -57,8 +57,11 @@ const timewarpMax = 600
  * A tree of validated Bitcoin headers, including all forks. `best` is the tip of the chain with the most work. If two
  * chains have equal work, the one that was added first wins.
  *
- * A header's `bits` are its proof-of-work target in compact form. Files hold hundreds of thousands of headers, so the
- * hashes of the header that is being added and of its parent are kept in reused buffers.
+ * The tree keeps an `AcceptedHeader` for each header. Its `bits` are its proof-of-work target in compact form, its
+ * `work` is the total from the root up to it, and its `place` is the number of headers that were added before it.
+ *
+ * Files hold hundreds of thousands of headers, so the hashes of the header that is being added and of its parent are
+ * kept in reused buffers.
  */
 export class HeaderTree {
   readonly network: Network
@@ -72,7 +75,9 @@ export class HeaderTree {
   /** The number of headers in the tree. */
   size = 0
   private readonly now: number
+  /** Finds headers by hash. Its `findAmongForks` searches all branches, and may first have to build a large map. */
   private readonly headers: HeaderIndex
+  /** `hasher.header(bytes)` hashes a header, and leaves the result in `hasher.hash`. */
   private readonly hasher = new DoubleSha256()
   /** A reusable buffer for the parent hash of the header that is being added. */
   private readonly parentHashWords = new Int32Array(hashWords)
@@ -189,6 +194,7 @@ export class HeaderTree {
   /** Returns the work that `bits` stands for. Throws unless it is a valid target that the hash meets. */
   private checkWork(hash: Int32Array, bits: number): bigint {
     if (bits !== this.difficulty.bits) {
+      // `network.limit` is the highest, and so the easiest, target that the network allows.
       const target = targetOf(bits)
       if (target === undefined || target > (targetOf(this.network.limit) ?? 0n))
         throw new InvalidHeader(`${hex(bits)} is not a valid target`, { code: 'wrong-target', expected: undefined })

@@ -4,8 +4,11 @@ import { describeStep } from './event-selection.ts'
 import type { EnvironmentOf, Participant, System } from './system.ts'
 
 /**
- * Lists the behavior that a search has not explored, for its report. `budget` knows which limits on events were
- * reached. `skippedTransitions` counts the transitions that would have led beyond `Bounds.within`.
+ * Lists the behavior that a search of the model checker has not explored, for its report.
+ *
+ * The system's `bounds` keep the search finite. Some of them limit a kind of event, such as crashes, and `budget` knows
+ * which of those limits were reached. Another, `within`, limits the nodes' states, and `skippedTransitions` counts the
+ * transitions that would have led beyond it.
  */
 export function describeLeftOut<P extends Participant, Env extends EnvironmentOf<P>, History>(
   system: System<P, Env, History>,
@@ -38,6 +41,7 @@ export function describeLeftOut<P extends Participant, Env extends EnvironmentOf
     notExplored.push(`losses${qualification}`)
   }
 
+  // The budget has a counter `duplicate` only if the bounds allow at least one duplicate.
   const hasDuplicates = system.network === 'duplicating' || budget.duplicate !== undefined
   if (!hasDuplicates) notExplored.push('messages that arrive twice')
 

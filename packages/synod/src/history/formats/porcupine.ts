@@ -8,7 +8,8 @@ import type { Line } from './lines.ts'
 import { malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
-// Reads the history format of Porcupine, another linearizability checker. Each line is one event:
+// Reads the history format of Porcupine, another linearizability checker. Each line is one event, written as a map in
+// EDN, Clojure's data notation:
 //
 // - `process` identifies the client.
 // - `type` says whether the line begins a call (`invoke`) or is its response (`ok`).
@@ -20,6 +21,7 @@ const keyValueFields = new Set(['process', 'type', 'f', 'key', 'value', 'time', 
 
 /** Reads Porcupine's key-value test histories, which have one EDN map per line. Line numbers serve as times. */
 export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueOperation, KeyValueResult> {
+  // Remembers each client's call, to check its response. Its method `invoke` returns the operation that it is given.
   const calls = new CallsInFlight<KeyValueOperation>()
   // The highest :time and :index so far. Both fields are optional.
   const highest = { time: -Infinity, index: -Infinity }
@@ -67,11 +69,13 @@ function keyValueEvent(
   // Anything else must be a response, and the response to a get must have the value that was read.
   if (type !== 'ok' || (f === 'get' && typeof value !== 'string')) throw malformed(line.number, keyValueForm, line.text)
 
-  calls.respond(line, client, (call) => {
+  const matchesResponse = (call: KeyValueOperation): boolean => {
     if (call.type !== f || call.key !== key) return false
     // The response to a write repeats its value, or has none.
     return call.type === 'get' || value === null || value === call.value
-  })
+  }
+  // This throws unless the client has a call in flight that matches.
+  calls.respond(line, client, matchesResponse)
   return { type, time, client, result: f === 'get' && typeof value === 'string' ? value : null }
 }
 

@@ -54,6 +54,8 @@ export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable,
     // The genesis time is in seconds.
     const startDate = rules.genesis.time * 1000 + slot * rules.blockInterval
 
+    // Each validator gets a view of its environment in which `date` includes its clock error. `make` is needed for
+    // `super`, before `this` exists, so the map begins as a local variable.
     const clockErrors = new Map<NodeId, Milliseconds>()
     const make = (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]): SimulatedValidator => {
       const date = (): Milliseconds => env.date() + (clockErrors.get(env.self) ?? 0)

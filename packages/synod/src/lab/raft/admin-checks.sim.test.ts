@@ -8,6 +8,9 @@ import { raftSubject } from './index.ts'
 // Goal: the simulator notices a mishandled admin operation, and shows admin operations in a failure's timeline and
 // replay file. Method: inject a bug into Raft, and run `movingCluster`. That plan has no faults and three admin
 // operations (`errands`): it adds d, adds e, and replaces a and b by f.
+//
+// A _subject_ describes a system under test to the simulator. Its method `play` sets up one run, so the tests wrap that
+// method to inject their bugs.
 
 describe('the checks of admin operations', () => {
   test('report a violation if a running node never responds', () => {
@@ -24,7 +27,8 @@ describe('the checks of admin operations', () => {
   })
 
   test('report a violation if the response is wrong', () => {
-    // Each member adds x instead of the voter that it is asked to add, and reports success.
+    // Each member adds x instead of the voter that it is asked to add, and reports success. `play.member` starts a
+    // member, and the member's `change` requests a membership change.
     const lying: RaftSubject = {
       ...raftSubject,
       play(plan, stage) {
@@ -65,6 +69,7 @@ describe('the admin operations of a plan', () => {
   })
 
   test('are removed one by one during shrinking, and are stored in the replay file', () => {
+    // Only one of the three operations, the addition of e, violates this invariant. Shrinking must remove the others.
     const planted: Invariant<RaftNode> = {
       name: 'e is no voter',
       watch() {
@@ -81,6 +86,7 @@ describe('the admin operations of a plan', () => {
 
     const { plan, outcome } = present(shrunk, 'the planted invariant is violated')
     expect(plan.errands.map(({ operation }) => operation)).toEqual([{ type: 'addVoter', id: 'e' }])
+    // `sizeOf` counts all operations and faults of a plan, so nothing else is left.
     expect(sizeOf(plan)).toBe(1)
 
     const text = writeArtefact({ plan, violation: outcome.violation, trace: outcome.trace.hash })

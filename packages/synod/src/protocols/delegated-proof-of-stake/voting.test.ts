@@ -14,7 +14,8 @@ import type { Durable } from './messages.ts'
 // Goal: a vote that `elect` has accepted takes effect. Method: e holds all the stake, and produces no blocks itself.
 //
 // Nodes have one-letter names, so `vote(world, 'e', 'abcf')` makes e call `elect` for the producers a, b, c and f. A
-// `turn` is the time for one block. In a node's state, votes are called choices.
+// `turn` is the time for one block. A vote has taken effect once `scheduleOf(node)`, the current producers according to
+// that node, lists the elected ones. In a node's state, votes are called choices.
 
 /**
  * Starts the nodes a to f, of which a, b, c and d produce blocks. Slots before `safeElectionsFrom` follow the election
@@ -87,6 +88,7 @@ test('a vote is forgotten once it is irreversible', () => {
 
   vote(world, 'e', 'abcd')
   world.runFor(8 * turn)
+  // b must not get the vote back from its disk either.
   restart(world, 'b')
 
   expect(world.node('a').state.pendingChoices).toEqual({})
@@ -101,10 +103,13 @@ test('a holder cannot get more than 100 votes ahead of the chain', () => {
   expect(accepted.indexOf(false)).toBe(100)
 })
 
-test('a node without stake, and a vote for too many producers, are refused', () => {
+test('a node without stake, and a vote for too many producers, are refused, and a malformed vote throws', () => {
   const world = started()
 
+  // a has no stake, and the chain has only four seats for producers.
   expect(vote(world, 'a', 'abcd')).toBe(false)
   expect(vote(world, 'e', 'abcde')).toBe(false)
+
+  // An argument that is not a list is a programming error.
   expect(() => world.node('e').elect('abc' as never)).toThrow('elect takes an array of names')
 })

@@ -57,6 +57,7 @@ export function electionResult(
   round: Term,
   votes: Readonly<Record<NodeId, boolean>>,
 ): VoteResult {
+  // A new membership takes effect `alpha` slots after its own, so the undecided slots may have different voters.
   const electorates = openElectorates(state, options.alpha)
   return isRecoveryTerm(round) ? unanimousResult(electorates, votes) : voteResultOfAll(electorates, votes)
 }

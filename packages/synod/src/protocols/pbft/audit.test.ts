@@ -22,6 +22,9 @@ import { newViewStatement } from './statements.ts'
 // replica. No time passes: `fire(id, 'status')` ends one of a replica's status intervals, at which it reports its
 // progress and resends what may be lost. `requestOf(world, member, text)` signs a member's request.
 // `emptyViewChange(world, signer, view)` asks for a view, and reports nothing as prepared.
+//
+// `auditOf(world, replicas, forgedRecords?)` audits these replicas' journals, and returns the contradictions. In each,
+// `first` and `second` describe two messages from the same `signer` that cannot both be honest.
 
 /**
  * Makes the honest replica `id` decide a proposal. It gets a prepare from `backup`, the faulty replica that is not the
@@ -76,7 +79,8 @@ test('detects two votes for the same view and sequence number', () => {
 
 test.each(['x', 'y'])("a forged vote for %s in a faulty replica's journal hides no evidence", (forgedText) => {
   const world = pbftWorld('abcd')
-  // a has really signed both y and z for one sequence number. The audit first sees a vote with the wrong signature.
+  // a has really signed both y and z for one sequence number. The audit first sees a vote with the wrong signature. If
+  // it kept that one as a's vote for this number, it would lack one of the two genuine votes that prove the fault.
   const prePrepareFor = (text: string) =>
     signedPrePrepare(world, { by: 'a', view: 0, sequence: 1 }, requestOf(world, 'a', text))
   const y = prePrepareFor('y')

@@ -57,19 +57,28 @@ const proposalBytes = 2 * numberBytes + digestBytes
 
 // The minimum size of each kind of list item, which it has if all its lists, texts and signatures are empty. A reader
 // checks a list's length against this before it allocates anything, so that a forged length cannot exhaust memory.
+/** A signer's name and a signature. */
 const signedBytesMin = 2 * lengthBytes
+/** A proposal and a signature. */
 const prePrepareBytesMin = proposalBytes + lengthBytes
+/** A proposal, a list of commits, and the flag that says whether a request follows. */
 export const entryBytesMin: number = proposalBytes + lengthBytes + flagBytes
+/** A proposal, the primary's signature, and a list of prepares. */
 const preparedBytesMin = proposalBytes + 2 * lengthBytes
+/** A member's name, and the number of its last executed command. */
 const lastExecutedBytesMin = lengthBytes + numberBytes
+/** A sequence number, the flags of two optional fields, and a list of requests. */
 const headSlotBytesMin = numberBytes + 2 * flagBytes + lengthBytes
 /** A stored request has a digest, and more. A bound that is too low is safe. */
 const storedRequestBytesMin = digestBytes
+/** A stable checkpoint has a sequence number, a digest, and a list of votes. */
 const stableBytesMin = numberBytes + digestBytes + lengthBytes
+/** A view and a stable checkpoint, and the lengths of the signer's name, the list of certificates and the signature. */
 const viewChangeBytesMin = numberBytes + stableBytesMin + 3 * lengthBytes
 
 // Requests, votes and certificates
 
+/** A request's command holds either operations for the state machine, or its member's metadata (`contact`). */
 export function writeRequest({ command, content, signature }: Request, out: Writer): void {
   out.command(command)
   out.flag(content === 'contact')
@@ -233,7 +242,10 @@ export function readSnapshot(input: Reader): Snapshot {
   return { id, executed, vouchers }
 }
 
-/** Sorts members by ID, so that equal states have equal encodings. */
+/**
+ * Writes the part of the protocol's state that follows from the decided requests, and so is the same on all replicas.
+ * The members in `lastExecuted` are sorted by ID, so that equal states have equal encodings.
+ */
 function writeExecuted(executed: ExecutedState, out: Writer): void {
   const { history, lastExecuted, membership, snapshotDue, bytesSince, configuration, since, next, filled } = executed
   writeDigest(history, out)
@@ -258,6 +270,7 @@ function readExecuted(input: Reader): ExecutedState {
   const history = readDigest(input)
   const lastExecuted: Record<NodeId, number> = {}
 
+  // `input.count` reads the length of a list, given the minimum size of an item.
   for (let left = input.count(lastExecutedBytesMin); left > 0; left--) {
     const origin = input.text()
     lastExecuted[origin] = input.u53()
@@ -276,6 +289,7 @@ function readExecuted(input: Reader): ExecutedState {
   }
 }
 
+/** A change of voters that is agreed, but has not taken effect yet. */
 function writeNextVoters({ at, voters }: NextVoters, out: Writer): void {
   out.u53(at)
   out.nodes(voters)
@@ -287,7 +301,7 @@ function readNextVoters(input: Reader): NextVoters {
 
 // Segment heads
 
-/** Flags for the optional fields at the end of a segment head. */
+/** Flags for the optional fields at the end of a segment head. `first` is the cluster's initial membership. */
 const headFlags = { voting: 1, first: 2 } as const
 
 export function writeHead(head: Head, out: Writer): void {
@@ -341,6 +355,7 @@ function readOptionalHeadFields(input: Reader): Pick<Head, 'voting' | 'first'> {
   }
 }
 
+/** Says that in `view`, the replica may have sent a prepare for any sequence number up to `through`. */
 export function writeVoting({ view, through }: Voting, out: Writer): void {
   out.u53(view)
   out.u53(through)
@@ -350,6 +365,7 @@ export function readVoting(input: Reader): Voting {
   return { view: input.u53(), through: input.u53() }
 }
 
+/** A slot holds what the replica has stored for one sequence number that is not decided yet. */
 function writeHeadSlot({ sequence, accepted, prepared, requests }: HeadSlot, out: Writer): void {
   out.u53(sequence)
   writeOptional(accepted, writeVote, out)

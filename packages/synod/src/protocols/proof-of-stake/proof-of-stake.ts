@@ -84,6 +84,7 @@ export class ProofOfStake
   start(): void {
     const { state, env, options } = this
     state.slot = slotAt(env.date(), options)
+    // A restart has restored all stored blocks, including the branches that conflict with the decided blocks.
     dropDeadBranches(this)
     // Resume from the stored checkpoint, or from the last decided block if that is later.
     resumeFromCheckpoint(this, state.finalized)
@@ -224,10 +225,11 @@ export class ProofOfStake
     if (this.state.awaitsCheckpoint) return
 
     if (message.type === 'vote') onVote(this, message.vote, from)
+    // All of Synod's blockchains share the other messages, which spread blocks and payments.
     else onExchange(this, message, from)
   }
 
-  /** Called for each block that arrives. Returns true if the block was added to the tree. */
+  /** `onExchange` calls this for each block that arrives. Returns true if the block was added to the tree. */
   take(block: Block): boolean {
     const { env, options, chain } = this
     // Clocks differ, so accept a block up to a third of a slot early. An even earlier block is dropped without being
@@ -236,7 +238,7 @@ export class ProofOfStake
     if (!isDue || chain.tree.has(block.id) || !isFromSlotLeader(this, block)) return false
 
     // The block is authentic, so its slot is evidence of the current time. Its votes count too, even if `placeBlock`
-    // then cannot add it to the tree.
+    // then cannot add it to the tree, because it is invalid or its parent has not arrived.
     noteBlockTime(this, block)
     for (const included of block.votes) acceptVote(this, included)
     if (!placeBlock(this, block)) return false

@@ -9,7 +9,8 @@ import { ComparingMember } from '../../../test/fixtures/replicate/comparing-memb
 //
 // A `ComparingMember` is one of three voters. One peer always reports the same digest, and the other is down. `start`
 // returns the member's `Comparison` after one command, at cluster level 2, where all members support `compare`.
-// `runUntil` advances the manual time to the given number of milliseconds since the start.
+// `runUntil` advances the manual time to the given number of milliseconds since the start. `state.enter` sets the
+// member's lifecycle state: it is 'comparing' while it waits for a confirmation, and 'serving' afterward.
 
 test('a member whose report is lost asks for another comparison, even if its state was compared before', async () => {
   const member = new ComparingMember()
@@ -47,6 +48,7 @@ test('a copy is confirmed after one election timeout without objection, although
 test('a state counts as a copy as soon as the engine has adopted a snapshot, before that is installed', async () => {
   const member = new ComparingMember()
   await member.start()
+  // Whenever the member emits `ticked`, the comparison looks at the consensus engine's `status`.
   member.signals.ticked.emit()
   expect(member.quarantine.isCopy).toBe(false)
 

@@ -6,6 +6,10 @@ import { simpleMembership } from '../../core/index.ts'
 // A member has restarted with changed code, which throws at a command that was already in its log. The previous code
 // may have applied that command, so the member blocks until the votes of a majority give a _verdict_ on it. These tests
 // check the ways in which that wait ends. Each vote claims that there are three voters, so two votes give a verdict.
+//
+// The _guard_ is the part of a member that counts the votes. A `GuardedProcess` is one run of member a, reduced to its
+// guard. `decideVotes(vote, { index, authors })` tells the guard that the log entry at `index` is decided, and has this
+// vote from each of the authors. `machine.proceed` continues with the entry at which the machine has blocked.
 
 const verdictTimeoutMs = 5000
 /** The log entry at this index has the commands 1 to 3. */
@@ -35,12 +39,13 @@ function blockedMember() {
   // Commands need an open session.
   const entry = entryOf({ type: 'open', member: 'b', opening: 1 }, ...commands)
 
-  // A machine that must wait calls `control.block` with the reason, and gets the function that ends the wait.
+  // `control` stands for the loop that applies entries. A machine that must wait calls `control.block` with the reason,
+  // and gets the function that ends the wait. `isSliceOver` stays false, so the machine never pauses for lack of time.
   const wake = vi.fn<() => void>()
   const control = { isSliceOver: false, block: vi.fn<() => () => void>(() => wake) }
   const hasWorkLeft = machine.applyInSteps(blockedIndex, entry, /* contexts */ undefined, control)
 
-  /** Changes the consensus engine's status, and lets time pass. */
+  /** Changes the consensus engine's status, lets time pass, and has the guard check whether its wait is over. */
   const passTime = (duration: number, status: object = {}): void => {
     Object.assign(member.status, status)
     process.now += duration
@@ -91,6 +96,7 @@ test('a verdict against the blocked member wakes it, and it halts', () => {
 test('a peer’s snapshot that replaces the command wakes a blocked member, even after the timeout', () => {
   const { process, machine, control, wake, passTime } = blockedMember()
 
+  // The snapshot covers the blocked entry, so the member no longer has to apply that entry itself.
   passTime(verdictTimeoutMs + 4000, { snapshot: { index: blockedIndex } })
   expect(wake).toHaveBeenCalledOnce()
 

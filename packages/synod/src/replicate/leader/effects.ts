@@ -22,7 +22,9 @@ export interface EffectsParts<Effect> {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'read' | 'submit'>
   /** `effects` has the effects that are not yet recorded as done, by ID. `lastEffect` is the newest ID. */
   readonly machine: { readonly effects: ReadonlyMap<number, unknown>; readonly lastEffect: number }
+  /** The member's lifecycle state. `state.allows.leaderWork` says whether it may perform effects in that state. */
   readonly state: ReplicaState
+  /** Notifications, such as that entries were applied or that the leader has changed. */
   readonly signals: Signals
   readonly perform: Perform<Effect>
   /** Maximum number of concurrent calls of `perform`. */
@@ -57,6 +59,7 @@ const sliceMs = 10
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
+  /** The timer that calls `advance`: `soon`, `after` a delay, or `at` a given time. */
   private readonly alarm: Alarm
   /** The ID of the machine's newest effect when this class last looked. */
   private lastSeenId = 0
@@ -70,6 +73,10 @@ export class Effects<Effect> {
 
   /** The IDs of the effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
+  /**
+   * The calls of `perform` that are in progress. Each takes one of `concurrency` _places_. After a failure, the place
+   * stays _held_ for a moment. Otherwise, an outage in which every call fails at once would cause a burst of calls.
+   */
   private readonly calls: PerformCalls
   /** The IDs of the effects that were performed here, but are not recorded in the log yet. */
   private readonly performed = new Set<number>()
@@ -137,6 +144,7 @@ export class Effects<Effect> {
   private reportIfBlocked(): void {
     const { machine, log, events } = this.parts
     const waiting = machine.effects.size - this.begun.size
+    // `takeBlocking` returns the IDs of the slow effects only once, and undefined at all other times.
     const ids = waiting > 0 ? this.calls.takeBlocking() : undefined
     if (ids === undefined) return
 
@@ -244,13 +252,14 @@ export class Effects<Effect> {
     const controller = new AbortController()
 
     try {
+      // Either the call itself settles this promise, or `calls.expire` rejects it after the timeout, by calling `fail`.
       await new Promise<void>((resolve, fail) => {
         this.calls.add(id, { began, controller, fail })
         this.callPerform(id, effect, controller).then(resolve, fail)
       })
     } catch (error) {
-      // A call that was aborted, as after a timeout, frees its place at once. A waiting effect then takes the place
-      // before the slow effect is retried.
+      // Hold the place of a failed call, unless the call was aborted, as after a timeout. That place is freed at once,
+      // so that a waiting effect takes it before the slow effect is retried.
       if (!controller.signal.aborted) this.calls.holdPlace()
       throw error
     } finally {

@@ -4,18 +4,21 @@ import type { Replica } from '../replica.ts'
 
 // Cleans up after a member that _halts_: it stops by itself, for example after a disk failure or a divergence.
 
-/** Waits until the member stops. If it has halted by itself, releases its resources and reports the reason. */
+/**
+ * Waits until the member stops. If it has halted by itself, releases its resources with `close`, and reports the
+ * reason. `halted` resolves with that reason. If the user closes the member, `replica.closed` resolves with undefined.
+ */
 export async function supervise(
   replica: Replica,
   halted: Promise<Halt>,
-  data: string,
+  dataDirectory: string,
   close: () => Promise<void>,
 ): Promise<void> {
   const reason = await Promise.race([halted, replica.closed])
   const wasClosedByUser = reason === undefined
   if (wasClosedByUser) return
 
-  await keepDivergedState(replica, data, replica.parts.log)
+  await keepDivergedState(replica, dataDirectory, replica.parts.log)
   await close()
   replica.stopped(reason)
 }
@@ -24,14 +27,20 @@ export async function supervise(
  * If the member has halted because its state differs from the majority's, saves that state for inspection. Replaying
  * the log might not reproduce it.
  */
-async function keepDivergedState({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
-  // Only a state that was found to be wrong needs an inspection.
+async function keepDivergedState(
+  { member, machine, quarantine }: Replica,
+  dataDirectory: string,
+  log: Logger,
+): Promise<void> {
+  // Only a state that was found to be wrong, and so must be repaired, needs an inspection.
   if (!quarantine.hasHaltedForRepair) return
+
+  // A state can be saved only if no log entry is partly applied.
   const isBetweenEntries = !machine.hasHalted && member.state.allows.saving
   if (!isBetweenEntries)
     return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
 
-  await keepState(data, member.applied, machine).catch((error: unknown) =>
+  await keepState(dataDirectory, member.applied, machine).catch((error: unknown) =>
     log.error('cannot keep the diverged state for inspection', { error }),
   )
 }

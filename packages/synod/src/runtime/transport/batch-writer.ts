@@ -24,9 +24,10 @@ export class BatchWriter {
     const writesCopy = this.wasLastWriteQueued
     socket.write(writesCopy ? Buffer.from(bytes) : bytes)
 
-    // If the socket has queued the buffer itself, the batch needs a new one.
+    // Empty the batch. `clear` reuses its buffer, and `replace` gives it a new one.
     this.wasLastWriteQueued = socket.writableLength > 0
-    if (this.wasLastWriteQueued && !writesCopy) batch.replace()
+    const socketHoldsBuffer = this.wasLastWriteQueued && !writesCopy
+    if (socketHoldsBuffer) batch.replace()
     else batch.clear()
   }
 

@@ -6,6 +6,9 @@ import { drawPlan, simulate } from '../index.ts'
 // In the _outage_ at the end of a run, a minority gets faults that do not go away. These tests check that the simulator
 // fails a run in which healthy members then report a problem, unless long message delays give them a reason. With the
 // latency `stragglers`, one message in 50 takes `straggle` ms longer.
+//
+// `drawPlan(subject, seed, …)` draws the plan of a run, and `without: 'all'` leaves out its random faults. The plan's
+// `outage` has one fault for each member of the minority. A `mute` member cannot send, and a `deaf` one cannot receive.
 
 /** Raft, except that every member's health check reports a problem during one second in four. */
 const falseAlarms: typeof raftSubject = {
@@ -13,7 +16,8 @@ const falseAlarms: typeof raftSubject = {
   play(plan, context) {
     const problem = (): string | undefined => (context.now() % 4000 < 1000 ? 'isolated' : undefined)
 
-    // The outage sees the cluster through the run's `service`. Replace only its `problem` method.
+    // `play` sets up one run. The outage's checks ask that run's `service` for each member's health, so replace the
+    // service's `problem` method, and nothing else.
     const run = raftSubject.play(plan, context)
     const trueService = run.service?.bind(run)
     run.service = () => {
@@ -31,13 +35,15 @@ test.each([
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
   const outage = [{ type: 'mute', role: 'follower' }] as const
 
-  // Health is checked for half of the `patience`, which is long enough to contain a false alarm.
+  // `patience` is the run's time limit for progress. Health is checked for half of it, and those six seconds are long
+  // enough to contain a false alarm.
   const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience: 12_000 })
 
   expect(violation?.message).toMatch(/^a healthy member reports a problem/)
 })
 
-// Every commit needs all four healthy members, and some of their messages take a whole election timeout.
+// Three of seven members have stalled disks, so every commit needs all four healthy ones. Some of their messages take a
+// whole election timeout.
 test('a bare majority with delayed messages may report a problem briefly', () => {
   const outage = [
     { type: 'stalledDisk', role: 'leader' },
@@ -52,7 +58,8 @@ test('a bare majority with delayed messages may report a problem briefly', () =>
   }
 })
 
-// The leader steps down when two of its four connections stall, and the election needs the same connections.
+// Five of seven members are healthy, which is one more than a quorum. Their leader steps down when two of its
+// connections to the other four stall, and the election that follows needs the same connections.
 test('members with a spare voter may report a problem briefly if delays exceed the election timeout', () => {
   const outage = [
     { type: 'stalledDisk', role: 'leader' },

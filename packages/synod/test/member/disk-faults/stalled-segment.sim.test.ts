@@ -17,16 +17,19 @@ describe('a leader', () => {
     const { disk } = cluster.node(old)
     const rename = disk.rename.bind(disk)
 
-    // Neither a new file nor a reused one can become a segment.
+    // The next segment is either a newly allocated file, or an old one that is renamed to `journal-N`. Make both
+    // operations hang, by never calling their callback.
     disk.allocate = () => undefined
     disk.rename = (from, to, done) => (to.startsWith('journal-') ? undefined : rename(from, to, done))
 
+    // Write a number every 5 ms, to fill the segments that the leader already has.
     const client = new BackgroundClient(cluster)
     client.submitSeries({ first: 1, count: 1_000, interval: 5 })
     const others = cluster.members.filter((id) => id !== old)
     const leads = (id: NodeId): boolean => cluster.present(id).status.leading
 
     expect(cluster.run(5_000, () => others.some((id) => leads(id)))).toBe(true)
+    // Give the old leader time to learn of its successor.
     cluster.run(1_000)
     expect(leads(old)).toBe(false)
   })

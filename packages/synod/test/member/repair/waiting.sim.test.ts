@@ -11,7 +11,8 @@ import {
 // waits for uncommitted entries nor gets outdated responses, and it says what it is waiting for.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member.
+// `present(id)` returns a running member. `act(id, work)` runs `work` as an event of that member. After
+// `revertAndLeaveStopped`, a member lacks its newest records, and begins its repair at its next start.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('finishes a repair in an idle cluster although a former leader reports entries that were never committed', () => {
@@ -30,7 +31,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     )
     revertAndLeaveStopped(cluster, damaged)
 
-    // Reconnect the former leader with the damaged member alone.
+    // Reconnect the former leader with the damaged member alone, so that it keeps its 20 entries and reports them. The
+    // idle cluster's log never gets that long, so a repair that waited for them would never finish.
     cluster.deliverMessages({ from: former, to: damaged })
     cluster.deliverMessages({ from: damaged, to: former })
     cluster.start(damaged)

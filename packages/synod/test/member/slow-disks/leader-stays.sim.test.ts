@@ -13,7 +13,8 @@ import {
 // A leader does not give up its leadership for a slow disk if no other member would do better.
 //
 // A new cluster is already running, and has the leader `leaderId`. `problemsDuring` runs for some election timeouts,
-// and returns the problem that each member has reported of itself.
+// and returns the problem that each member has reported of itself. `slowSync` is three election timeouts. `termsOf`
+// lists the members' terms, so if its result stays the same, there has been no election.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('when all disks become slow, the leader stays and every member serves', () => {
@@ -67,6 +68,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const terms = termsOf(cluster)
 
+    // Two of the three disks become slow, so every majority includes one of them, whoever leads.
     const [, slowFollower = ''] = cluster.followers()
     setSyncTime(cluster, [cluster.leaderId, slowFollower], slowSync)
     for (let round = 0; round < 4; round++) expectWritesAt(cluster, cluster.members)
@@ -78,6 +80,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.leaderId
     const terms = termsOf(cluster, [leader])
+
+    // With one of three members down, any other leader would need the slow disk for its majority too.
     cluster.kill(cluster.followers()[0] ?? '')
     cluster.run(6 * electionTimeout)
 

@@ -5,8 +5,9 @@ import { numbersFromTo, TallyCluster } from '../../fixtures/member/tally-cluster
 // Pitfalls are listed by number in verify/pitfalls.md.
 //
 // The simulated cluster replicates a list of numbers. `startPut(member, number)` submits one without waiting.
-// `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running member. `agree()` runs until
-// all members have the same state.
+// `puts(from, to)` appends a range of them at the leader, and `putsAt` at a given member. A few hundred are enough to
+// make the leader discard entries. `present(id)` returns a running member. `run(ms, until?)` advances the simulated
+// time, and `agree()` runs until all members have the same state.
 
 describe('a member', () => {
   it('catches up from a chunked snapshot after a long absence', () => {
@@ -30,12 +31,14 @@ describe('a member', () => {
     const [away = 'b', writer = 'c'] = cluster.followers()
     const write = cluster.startPut(away, 1000)
 
-    // The command reaches the leader and is committed, but its origin never hears of that.
+    // Run just long enough for the command to leave its origin. It reaches the leader and is committed, but the origin
+    // never hears of that.
     cluster.run(0.2)
     for (const other of cluster.members) cluster.dropMessages({ from: other, to: away })
     cluster.putsAt(writer, 1, 300)
     expect(write.outcome).toBeUndefined()
 
+    // The origin now gets a snapshot, which does not say what became of the command.
     cluster.heal()
     const healed = cluster.now
     cluster.run(20_000, () => write.outcome !== undefined)

@@ -12,7 +12,8 @@ import { clusterFindings } from './findings.ts'
 // `synod doctor` compares the status of a cluster's members, and reports what is wrong.
 //
 // `responding(2n, fields)` is the status of m2: healthy and following m1, except for the given fields. A `leader` of 0n
-// means that it knows none. `unhealthyChecks` gives the status and name of each finding that is not ok.
+// means that it knows none. `whereM1Reports(fields)` gives the answers of three such members, with the fields at m1.
+// `unhealthyChecks` gives the status and name of each finding that is not ok, and a finding's `found` is its text.
 
 test.each([
   { when: 'one is missing', answers: [responding(1n), responding(2n), unreachable(3n)], expected: 'warning quorum' },
@@ -41,9 +42,10 @@ test.each([
     answers: [responding(1n), responding(2n, { clusterId: 8n }), responding(3n)],
     expected: 'problem cluster',
   },
-  // The other members are at index 100, and the quota is 10,000 bytes.
+  // The other members have applied 100 entries. A lag above 1,000 entries is a warning, and above 5,000 a problem.
   { when: 'one lags far behind', answers: whereM1Reports({ raftIndex: 9000 }), expected: 'problem lag' },
   { when: 'one lags', answers: whereM1Reports({ raftIndex: 2000, raftAppliedIndex: 2000 }), expected: 'warning lag' },
+  // The quota is 10,000 bytes.
   {
     when: 'the quota is nearly used',
     answers: whereM1Reports({ dbSize: 9000 }),

@@ -91,8 +91,11 @@ function peerSpace(health: current.Member<unknown, unknown, never>['health']): P
 /** Adds the released names to the member's parts in place, and the fields `syncWatch` and `trust` to the member. */
 export function addReleasedFields<Message, Durable, Context>(member: current.Member<Message, Durable, Context>): void {
   copyWithGetters(peerSpace(member.health), member.disk.space)
+
+  // These two parts need only the former names of their own fields and methods.
   addAliases.counters(member.counters)
   addAliases.journal(member.journal)
+
   const syncWatch = Object.assign(member.disk.syncWatch, { onDuration: undefined })
   copyWithGetters(applyLoopFields(member.core), member.applyLoop)
   Object.assign(member, { syncWatch, trust: trustPolicyOf(member.core) })

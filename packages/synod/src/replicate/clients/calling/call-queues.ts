@@ -48,7 +48,10 @@ export class CallQueues {
     this.positionCalls.delete(call)
   }
 
-  /** All calls have the same timeout, so a later deadline means a later start. */
+  /**
+   * Whether the call must be held back, because it began after a position call that is still unfinished. This compares
+   * the deadlines (`until`): all calls have the same timeout, so a later deadline means a later start.
+   */
   beganAfterPositionCall(call: Call): boolean {
     return this.positionCalls.size > 0 && call.until >= firstDeadline(this.positionCalls)
   }
@@ -58,14 +61,16 @@ export class CallQueues {
     return this.queries.size > 0 && firstDeadline(this.commands) < firstDeadline(this.queries)
   }
 
-  /** A command's `sequence` is 0 until it is first sent. */
   private queueOf({ intent, sequence }: Call): Set<Call> {
     if (intent.type === 'query') return this.queries
-    return intent.type === 'command' && sequence === 0 ? this.commands : this.urgent
+
+    // A command's `sequence` is 0 until it is first sent.
+    const isNewCommand = intent.type === 'command' && sequence === 0
+    return isNewCommand ? this.commands : this.urgent
   }
 }
 
-/** Returns the deadline of the oldest call in the set, or Infinity if it is empty. */
+/** Returns the deadline of the call that was added to the set first, or Infinity if the set is empty. */
 function firstDeadline([first]: Set<Call>): number {
   return first?.until ?? Infinity
 }

@@ -3,7 +3,10 @@ import type { Call } from './call.ts'
 import type { Link } from './link.ts'
 import type { Router } from './router.ts'
 
-// When a client stops repeating a call, and the errors that it then reports. Each sending of a call is an attempt.
+// When a client stops repeating a call, and the errors that it then reports.
+//
+// Each sending of a call is an _attempt_. A `Link` is the connection to one member, and its `status` is what that
+// member has reported about itself. A call's `link` is that of its attempt in flight, and is undefined if it has none.
 
 /**
  * An attempt is _overdue_ if its member has fallen silent after receiving it. The call is then repeated at another
@@ -27,10 +30,11 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
     return new Rejected(`${prefix}: ${reason}`, { code: 'unreachable' })
   }
 
+  // `router.obstacle` is set if no command can be sent now: the client has no connection, or its member has a problem.
   const knownCause = router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
   if (knownCause !== undefined) return new Rejected(`${prefix}: ${knownCause.message}`, knownCause.detail)
 
-  // Without an attempt, the call has never left its queue.
+  // If no attempt is in flight, is overdue, or has failed, then the call has never left the client's queue.
   const awaitedLink = link ?? overdue[0]?.link
   if (awaitedLink === undefined && lastFailure === undefined)
     return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
@@ -39,12 +43,13 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
   return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
 }
 
-/** Counts a lost connection against a call. */
+/** Counts a lost connection against a call. The call is given up after too many `losses` or `lostLeaders`. */
 export function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status
   call.losses++
 
-  // A leader that runs commands before they are in the log may have been crashed by this one.
+  // With `execution: 'leader'` (`runsOnLeader`), the leader runs a command before it is in the log. So if the lost
+  // connection was to the leader, this command may have crashed it.
   const mayHaveRun = call.intent.type === 'command' && runsOnLeader === true && member === leader
   if (mayHaveRun && !call.lostLeaders.includes(member)) call.lostLeaders = [...call.lostLeaders, member]
 }
