@@ -1,6 +1,7 @@
 // The protobuf messages that Synod encodes or decodes, but that gRPC reflection does not describe. As in schema.ts, a
 // field is written as `name: [number, type]`. `[]` after the type makes the field repeated, and a third element names
-// the field's oneof.
+// the field's oneof. Three types are Synod's own: `id` and `leaseId` are 64-bit integers that are decoded as bigints,
+// and `thousandths` is a fraction that is multiplied by 1,000 to be sent as an integer.
 
 /** The messages by name. The first three are the types of Synod's own fields in `StatusResponse`. */
 export const unlistedMessages = {

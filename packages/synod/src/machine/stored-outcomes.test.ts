@@ -8,8 +8,8 @@ import { storedOutcomes } from './stored-outcomes.ts'
 import { checkValue } from './values.ts'
 
 // Goal: the errors that become replicated state keep their released texts. A rejected command's error is stored, and
-// members of different releases must store the same. Method: compare checksums, which a search and replace cannot update
-// together with the source. If a test fails, restore the text, and never change the number.
+// members of different releases must store the same. Method: compare checksums, which a search and replace cannot
+// update together with the source. If a test fails, restore the text, and never change the number.
 
 function errorOf(check: () => unknown): string {
   try {
@@ -28,6 +28,7 @@ const values = [undefined, -0, Number.NaN, 1n, Symbol('s'), /x/, [].values(), cy
 /** Mistaken results of `apply`: nothing, a promise, and a reply with swapped arguments. */
 const results = [undefined, (async () => [])(), reply(1, [])]
 
+// The first two cases are fixed texts. The others collect the errors of the checks that can reject a command.
 test.each([
   { what: 'effects under PBFT', releasedChecksum: 0x731af337, texts: [storedOutcomes.noEffects] },
   { what: 'the majority’s rejection', releasedChecksum: 0xbb0bc90a, texts: [storedOutcomes.rejectedByMajority] },

@@ -50,6 +50,8 @@ test('a snapshot of an unsupported version halts the member, and is not reported
   const log = new StorageLog(versioned(timeAndRandom)).upgrade(1)
   log.command(null)
 
+  // The snapshot has version 1. The first machine has no versions, and the second has only version 2, as it names no
+  // `previous` one.
   for (const machine of [{ initial: () => 0, apply: () => 0 }, versioned({ ...timeAndRandom, version: 2 })]) {
     const other = new StorageLog(machine)
     log.copyTo(other)

@@ -59,7 +59,10 @@ export class Recovery {
   private streak: { readonly type: Finding['type']; checks: number } | undefined
   /** Until this time, ordinary elections wait for missing reports. */
   private waitForReportsUntil: Milliseconds = 0
-  /** The generation of this member's last committed entry. `isInUnfinishedRecovery` updates it when necessary. */
+  /**
+   * The generation of this member's last committed entry, whose index the engine's status and the reports call
+   * `decided`. `isInUnfinishedRecovery` updates it when necessary.
+   */
   private decidedGeneration = 0
 
   constructor(core: Core) {
@@ -209,7 +212,7 @@ export class Recovery {
     return holders.length < voters.length / 2
   }
 
-  /** Whether the voters that are not aware of any lost records form a quorum. */
+  /** Whether the voters that are not aware of any lost records form a quorum. Each counts as a vote in favor. */
   private hasIntactQuorum(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const votes = Object.fromEntries([...logs].map(([id, { isRepairing }]) => [id, !isRepairing]))
     return voteResult(this.core.status.membership, votes) === 'won'

@@ -22,7 +22,10 @@ const whyDecided = phrase`A quorum has accepted this value in one ballot, so no 
 const paxosLens: Lens<ParticipantNode<PaxosState>, PaxosLook> = {
   title: 'Paxos',
   picture: 'paxos',
+  // The protocol timer that the picture shows, and that the student can fire.
   timer: 'retry',
+  // Labels the table of the members' states. `firm` and `open` are the legend's words for cells that are final and for
+  // those that are not.
   table: {
     title: 'What each knows',
     columns: ['promised', 'accepted', 'chosen'],
@@ -30,13 +33,16 @@ const paxosLens: Lens<ParticipantNode<PaxosState>, PaxosLook> = {
     open: 'in memory only',
     note: '',
   },
+  // The headline until something happens.
   beginning: {
     phrase: phrase`Nothing is proposed yet`,
     why: phrase`Each member is proposer, acceptor and learner. Select a running member and click Write to make it propose a color.`,
     tone: 'calm',
   },
   look: lookOf,
+  // A frame is an encoded message with a checksum, which `openFrame` verifies.
   read: (frame) => meaningOf(paxosCodec.readMessage(openFrame(frame, crc32))),
+  // `now` and `before` are the member's new and previous looks, and `past` is the run so far.
   narrate: (id, now, before, past) => [
     ...proposerEvents(id, now, before),
     ...decision(id, now, before, past, whyDecided),
@@ -60,6 +66,8 @@ const outcomeLens: typeof paxosLens = {
     tone: 'calm',
   },
   look: (node, members) => {
+    // Show only the decision, which is '' until there is one. The member gets the neutral role, the color of the
+    // decided value and no count of votes (`tally`). `words` is its caption.
     const look = lookOf(node, members)
     const words = look.decided === '' ? 'undecided' : look.words
     return { ...look, role: 'follows', words, value: look.decided, tally: undefined }

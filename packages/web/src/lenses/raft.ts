@@ -20,7 +20,10 @@ import { roleEvents } from './raft/role-events.ts'
 const raftLens: Lens<RaftNode, RaftLook> = {
   title: 'Raft',
   picture: 'logs',
+  // The protocol timer that the picture shows, and that the student can fire.
   timer: 'election',
+  // Labels the table of logs. Undefined `columns` are numbered. `firm` and `open` are the legend's words for entries
+  // that are final and for those that are not.
   table: {
     title: 'Log index',
     columns: undefined,
@@ -28,6 +31,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
     open: 'not known to be committed',
     note: 'number and color: term',
   },
+  // The headline until something happens.
   beginning: {
     phrase: phrase`No member leads yet`,
     why: phrase`Each member waits a random time for a leader’s heartbeat. The first whose timer expires asks for votes.`,
@@ -35,21 +39,25 @@ const raftLens: Lens<RaftNode, RaftLook> = {
   },
   look: lookOf,
   read: (frame) => frameMeaning(frame, raftCodec, meaningOf),
+  // `now` and `before` are the member's new and previous looks, and `past` is the run so far.
   narrate: (id, now, before, past) =>
     before === undefined
       ? []
       : [roleEvents, logEvents, snapshotEvents].flatMap((events) => events(id, now, before, past)),
+  // These two interpret a client's operation on the key-value store, and the response to it.
   describe: operationText,
   access: accessOf,
   quorum: majority,
+  // These two report members that contradict each other, and the harm after a violated invariant, such as a lost write.
   disagreement: disagreementOf,
   damage: raftDamage,
+  // The operations that the Write and Read buttons send.
   write: writeOf,
   query: { type: 'get', key: 'x' },
   isReconfigurable: true,
 }
 
-/** Simulates and records a run. */
+/** Simulates and records a run. `raftJudgedBy` builds the simulated system: the key-value store over Raft. */
 export const record: Record = storeRecorder(raftJudgedBy, raftLens)
 /** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(raftLens, meaningOf)

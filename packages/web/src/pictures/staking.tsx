@@ -13,30 +13,32 @@ import { Rival, Threshold, Votes } from './staking/votes.tsx'
 import './staking.css'
 
 /**
- * The playground's picture for proof of stake: the tree of blocks, and below it a panel that a lesson's step can
- * choose.
- * - `lottery` shows how each slot's proposer is drawn.
- * - `votes` shows the epochs, and the votes between their checkpoints.
- * - `rival` shows what a conflicting checkpoint in the same epoch would need.
- * - `surround` shows what one in a later epoch would need.
- * - `stakes` shows the stake on each side of a partition.
+ * The playground's picture for proof of stake. `Chain` draws the tree of blocks, and below it the panel that the
+ * lesson's current step has chosen:
  *
- * Each panel draws the longest chain that a member has, which `chainAt` returns. Its last block is called the tip.
- *
- * A lesson highlights elements by name. The panels' calls of `part(...names)` name an element, and return a CSS
- * class if it is highlighted. For example, `side ab 40%` is the stake of a and b on their side of a partition.
+ * - `lottery` shows how the proposer of each block is drawn.
+ * - `votes` shows the validators' votes for _checkpoints_, which are the first blocks of the epochs (voting periods).
+ * - `rival` shows how much stake would have to vote twice to support a conflicting checkpoint in the same epoch.
+ * - `surround` shows the same for a conflicting checkpoint in a later epoch, so it uses the same component.
+ * - `stakes` shows the stake on each side of a network partition.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, surround: Rival, stakes: Sides }} />
 }
 
-/** For each side of a partition, its share of the stake according to its own branch. */
+/**
+ * For each side of a partition, draws its share of the stake according to its own branch, with a mark at the threshold
+ * of two thirds. Without a partition, all members form one side. `at` is the moment of the recorded run that is drawn.
+ */
 function Sides(props: PictureProps): JSX.Element {
   const { record, at, part } = props
+  // `cuts` records which network links are cut, over time.
   const groups = sides(record.members, latest(record.cuts, at)?.links ?? new Set())
   const renderSide = (ids: readonly NodeId[]): JSX.Element => {
+    // The stakes after the last block of the longest chain that a member of this side has.
     const { stakes = {} } = chainAt<Block, Branch>(props, ids).at(-1) ?? {}
     const percent = `${Math.round(percentOf(stakes, ids))}%`
+    // `part` gives the element a name such as `side ab 40%`, and returns a CSS class if the lesson highlights it.
     return (
       <div class={`stake-tally ${part('side', ids.join(''), percent)}`}>
         <p>

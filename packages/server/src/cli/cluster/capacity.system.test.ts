@@ -12,6 +12,12 @@ import { capacityText } from './capacity.ts'
 const gibibyte = 2 ** 30
 
 // Sizes are in GiB, and `heap` is the store's share of the heap. A "small key" has 128 bytes together with its value.
+// The capacity in small keys is the lowest of three numbers:
+//
+// - The data size / 256, as the store adds 128 bytes to each key. The data size is the quota, or a third of the
+//   machine's memory if that is less. For example, 2 GiB / 256 = 8,388,608.
+// - The heap / 20, as each key takes 20 bytes of it. For example, 0.5 GiB / 20 = 26,843,545.
+// - The fixed maximum of 2^25 = 33,554,432.
 test.each([
   {
     limit: 'the quota',
@@ -63,7 +69,8 @@ test('a member is full at the reported number of keys, and not before', async ()
   const { member, space } = node.etcd
   const { store } = member
 
-  // Each key has 28 bytes and each value 100, which is the size of a "small key".
+  // Write until the member reports that it is short of memory. Each key has 28 bytes and each value 100, which is the
+  // size of a "small key".
   for (let i = 0; space.memoryShortage() === undefined; i++)
     store.apply(putOf(Buffer.from(String(i).padStart(28)), new Uint8Array(100)))
 

@@ -76,7 +76,7 @@ describe('this machine', () => {
     expect(code).toBe(1)
   })
 
-  test('certificates that would prevent a start are reported first', async () => {
+  test('certificates that would prevent a start are reported as a problem with the settings', async () => {
     const directory = emptyFolder()
     const authority = new TestAuthority()
     // The certificate and the key come from different pairs.

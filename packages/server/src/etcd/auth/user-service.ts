@@ -19,8 +19,9 @@ export function userAdd(etcd: Parts, call: Unary, message: Uint8Array): void {
   const add = (hash: Uint8Array): void =>
     proposeChange(etcd, call, { type: 'userAdd', name, password: hash, noPassword })
 
-  // As in etcd, a new user may have the empty password. So without a hash from the client, `password` is hashed even if
-  // it is empty.
+  // A client sends a plain `password`, or a `hashedPassword` that it has computed itself. If both are empty,
+  // `hashPasswordOrUseHash` gives an empty hash, with which no login succeeds. But as in etcd, a new user may have the
+  // empty password. So without a hash from the client, `password` is hashed even if it is empty.
   if (noPassword) add(noBytes)
   else if (hashedPassword === '') hashPassword(etcd, call, password, add)
   else hashPasswordOrUseHash(etcd, call, password, hashedPassword, add)
@@ -48,7 +49,10 @@ export function userRevokeRole(etcd: Parts, call: Unary, message: Uint8Array): v
   proposeChange(etcd, call, { type: 'userRoleRemove', name, role })
 }
 
-/** Users may read their own entry. */
+/**
+ * Users may read their own entry, and root may read all. A `Rule` returns an error, or undefined to allow the call.
+ * Despite its name, `refuseRoot` refuses every caller that lacks the root role.
+ */
 export function userGet(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name } = decode('AuthUserGetRequest', message)
   const rule: Rule = (store, caller) => (caller?.user === name ? undefined : refuseRoot(store, caller))

@@ -14,7 +14,10 @@ import { encodedBytes, expectedResponseBytes } from './response-size.ts'
 // request that has to wait needs a copy.
 //
 // Before a response is built, `reserve` reserves memory for it. If none is available, it returns false, and calls
-// `retry` later.
+// `retry` later, which handles the request again from the permission check on.
+//
+// A `LongResponse` encodes and sends a response that may be large, in steps. Its `read` evaluates a request first,
+// while its `send` takes a finished result.
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access'>
 
@@ -50,6 +53,7 @@ function answerSingleKey(etcd: Parts, call: Unary, request: RangeRequest, retry:
   // A `LongResponse` sends a large value without copying it.
   if (isLarge(result)) return new LongResponse(etcd, call).send(result, 'read')
 
+  // A small result is encoded at once. `begin` returns the writer, and `finish` the complete response.
   writeRangeResult(etcd.responses.begin(), result)
   call.respond(etcd.responses.finish(result.revision))
 }

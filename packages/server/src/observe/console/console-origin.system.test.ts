@@ -17,7 +17,8 @@ describe('access control', () => {
         expect((await askConsole(node, name, {}, { origin })).status, origin).toBe(403)
     expect((await askHttp(node.port, 'POST', '/console/api/cluster', '{}')).status).toBe(403)
 
-    // Another site may link to the page, but not load it as a resource.
+    // Another site may link to the page, but not load it as a resource. Browsers say which it is in `sec-fetch-dest`.
+    // The link is accepted, so it gets the ordinary redirect (308).
     const elsewhere = { 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'script' }
     expect((await askHttp(node.port, 'GET', '/console/', '', elsewhere)).status).toBe(403)
     const link = { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }
@@ -27,12 +28,14 @@ describe('access control', () => {
   test('a foreign host name that resolves to this address is refused, and an advertised one is accepted', async () => {
     const node = await startedNode()
 
+    // In DNS rebinding, a site points its own name at this member. Its origin then matches the Host header.
     for (const host of ['evil.example', `127.0.0.1.evil.example:${node.port}`]) {
       const headers = { host, origin: `http://${host}` }
       expect((await askConsole(node, 'cluster', {}, headers)).status, host).toBe(403)
       expect((await askHttp(node.port, 'GET', '/console', '', { host })).status, host).toBe(403)
     }
 
+    // The member advertises its client URLs. The invalid one must be skipped, and upper case must not matter.
     node.replica.publish({ name: 'm1', clientUrls: ['no URL', 'http://Db.Example:2379'] })
     await expect
       .poll(
@@ -47,6 +50,7 @@ describe('access control', () => {
   test('with PBFT, a host name that another member publishes is refused', async () => {
     const node = await startedNode()
     const { membership } = node.replica
+    // Add a second member with the ID abc. Its entry in `contacts` is the metadata that it has published.
     const contacts = { ...membership.contacts, abc: '{"v":1,"name":"m2","clientUrls":["http://m2.example:2379"]}' }
     node.replica.membership = { ...membership, voters: [...membership.voters, 'abc'], contacts }
     const status = async (): Promise<number> =>

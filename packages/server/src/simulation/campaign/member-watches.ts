@@ -10,7 +10,9 @@ import type { Trial } from './trial.ts'
 // because Synod's client would hide problems by failing over to another member.
 //
 // Other workloads write the keys under `kv/`, and list their acknowledged writes in `trial.writes`. `settleMs` is the
-// time that a failover may take. `trial.markInForce` only records that the seed has put a guarantee to the test.
+// time that a failover may take, and `think` pauses for a random time. A check fails by throwing a `violation`.
+// `trial.markInForce` asserts nothing. It records that the run has reached a situation in which a bug would violate
+// that guarantee.
 
 const watchMethod = '/etcdserverpb.Watch/Watch'
 /** Opens a watch on all keys under `kv/`. In ASCII, `0` comes right after `/`. */
@@ -62,6 +64,7 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
   }
   channel.stream(watchMethod, { message: onMessage, ended: () => finish() }, { metadata }).send(watchRequest)
 
+  // Once a second, either stop watching or check for progress. This function waits until something calls `finish`.
   const monitor = setInterval(() => {
     if (trial.isEnding || !trial.health.areConnected(name, member, openedAt)) finish()
     else if (lastResponse !== undefined) checkNotStuck(trial, member, openedAt, lastResponse)

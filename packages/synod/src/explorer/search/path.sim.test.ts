@@ -8,6 +8,9 @@ import { search } from './search.ts'
 // Goal: every counterexample can be replayed. Method: models whose violation is reachable from only one of several
 // initial states, or is found under symmetry reduction. `replay(space, start, path)` begins at the initial state with
 // the number `start`. Its result's `at` is the first step that is impossible, or undefined on success.
+//
+// In these models, the state of each process is one number. `take(name, { process: [i, value] })` declares a possible
+// step, which sets process i to that value. A property's `broken` describes a violation, or returns undefined.
 
 /** Counts up to 3 from each initial value. Negative values never change. */
 function counting(...from: readonly number[]): Model<number, null, never> {
@@ -47,6 +50,8 @@ test.each([
   expect(replay(space, 2, []).at).toBe('start')
 })
 
+// With symmetry reduction, the search stores only one of two states that differ just in the order of the processes,
+// such as [1, 0] and [0, 1]. A path that was read straight from the stored states could thus switch between the two.
 test('a path that is found under symmetry reduction uses consistent node names', () => {
   const exchanged = (process: number): number => 1 - process
   const race: Model<number, null, never> = {

@@ -50,7 +50,7 @@ describe('the first bytes', () => {
     await expectServed(port)
   })
 
-  test('a large body arrives complete, and a keep-alive connection is reused', async () => {
+  test('a large body arrives complete, and so does the next request of a keep-alive client', async () => {
     const { port } = await startWithHttp()
     const post = (length: number): Promise<string> =>
       new Promise((resolve, reject) => {

@@ -6,6 +6,9 @@ import { onChange, whenever } from '../simulation/situations.ts'
 // The coverage goals of simulated Multi-Paxos runs: situations that a series of runs must reach at least once, or it
 // would prove little. `whenever` makes a goal from a condition on a node's state after an event. `onTransition` makes
 // one from a condition on the states before and after the event.
+//
+// A _slot_ is a position in the log. A node's `promised` is the highest ballot that it has promised, so on a leader it
+// is the leader's own ballot. A ballot's `round` plays the part of Raft's term.
 
 /** What the goals remember of a node's state before an event. */
 interface Before {
@@ -16,6 +19,7 @@ interface Before {
   readonly last: Index
   /** The last slot that has been removed from the log, because a snapshot covers it. */
   readonly compacted: Index
+  /** Whether the node had lost records of its journal, and was recovering them from its peers. */
   readonly repairing: boolean
 }
 
@@ -37,7 +41,12 @@ function onTransition(
   )
 }
 
-/** The accepted values of slots that are not decided yet. A slot that has accepted nothing is undefined. */
+/**
+ * The accepted values of slots that are not decided yet. A slot that has accepted nothing, a _hole_, is undefined.
+ *
+ * `log` begins after the slot `compacted`. For example, if that is 10 and the slots up to 13 are decided, the first
+ * three elements are skipped.
+ */
 function undecidedSlots({ log, compacted, decided }: MultiPaxosState): MultiPaxosState['log'] {
   return log.slice(Math.max(0, decided - compacted))
 }
@@ -75,8 +84,10 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
     )
   }),
   whenever('a candidate had to learn what others had decided', ({ state }) => {
+    // `mustLearnThrough` is the highest slot that any promise to this candidate has reported as decided.
     return state.role === 'candidate' && state.mustLearnThrough > state.decided
   }),
+  // A snapshot that reaches beyond the log's previous end must have come from a peer.
   onTransition('a snapshot replaced a log', (before, after) => after.compacted > before.last),
   onTransition('a log was compacted', (before, after) => after.compacted > before.compacted),
   whenever('a read waited for a quorum', ({ state }) => state.reads.length > 0),

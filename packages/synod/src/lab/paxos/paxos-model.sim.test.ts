@@ -14,6 +14,7 @@ import { paxosModel, type PaxosBounds, type PaxosPast } from './paxos-model.ts'
 
 type Model = System<Paxos, PaxosEnvironment, PaxosPast>
 
+/** The default bounds. The acceptors are a, b and c. Only a proposes, and its value is its own name. */
 const small: PaxosBounds = {
   acceptors: 3,
   proposers: 1,
@@ -21,16 +22,22 @@ const small: PaxosBounds = {
   retries: 0,
   crashes: 0,
   acceptQuorum: 2,
+  // Whom an acceptor tells that it has accepted.
   acceptedTo: 'proposer',
+  // If this is true, a sync is an event of its own, so other events can come between a write and its sync.
   lateDisk: false,
 }
 
-/** Searches the model. `situations` counts the distinct states of the nodes, whatever messages are in flight. */
+/**
+ * Searches the model. `change` replaces parts of it, such as `make`, which creates a node. In the result, `states`
+ * counts all distinct states, while `situations` ignores the messages in flight and counts only those of the nodes.
+ */
 function explore(bounds: Partial<PaxosBounds>, change: Partial<Model> = {}): SearchReport & { situations: unknown } {
   const space = new ActorSpace({ ...paxosModel({ ...small, ...bounds }), ...change })
   return { ...search(space), situations: space.statistics()['situations'] }
 }
 
+/** A finding either violates an `always` property, or shows that a `sometimes` property (a goal) can be reached. */
 function firstViolation({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
@@ -51,6 +58,7 @@ describe('an exhaustive search', () => {
       expect(report.complete).toBe(true)
       expect(report.findings.map(({ property }) => property)).toContain('the value of a is chosen')
     }
+    // Pruning saves work, but the nodes still reach as many different states.
     expect(pruned.states).toBeLessThan(full.states)
     expect(pruned.situations).toBe(full.situations)
   })
@@ -67,6 +75,7 @@ class Forgetful extends Paxos {
 function sendingBeforeSync(matches: (message: Message) => boolean): Partial<Model> {
   return {
     make: (env) => {
+      // This environment inherits everything from the real one, except for `send`.
       const hasty = Object.assign(Object.create(env) as PaxosEnvironment, {
         send: (to: string, message: Message) => (matches(message) ? env.sendAhead(to, message) : env.send(to, message)),
       })
@@ -76,6 +85,7 @@ function sendingBeforeSync(matches: (message: Message) => boolean): Partial<Mode
   }
 }
 
+// `property` is the invariant that the bug violates, and `steps` the number of events on the shortest path to that.
 describe('omitting a rule yields a shortest counterexample', () => {
   test.each<{ what: string; bounds: Partial<PaxosBounds>; change: Partial<Model>; property: string; steps: number }>([
     {

@@ -18,12 +18,17 @@ export { LyingPbft } from './simulated-pbft.ts'
  */
 const liars = Object.fromEntries(nodeNames(26).map((id) => [id, 'equivocate']))
 
-/** PBFT for the simulator, with the linearizability checker and all clients. */
+/**
+ * The _subject_, or system under test, that the simulator runs: the replicated store over PBFT. `judgeHistory` checks
+ * its clients' history for linearizability, and `WatchesAndLocks` adds clients that watch keys and take locks.
+ */
 export const pbftSubject: ReturnType<typeof pbftJudgedBy> = pbftJudgedBy(judgeHistory, WatchesAndLocks)
 
 /** PBFT's entry in the registry, from which `synod simulate` and `synod explore` take their protocols. */
 export const pbftEntry: ProtocolEntry = {
   subjects: [
+    // These are the samples of PBFT's own settings, to which `logEngineDetails` adds those that all log engines share.
+    // The defaults leave out the optional `fastFailover`, so it is listed here to make it an accepted key.
     registerSubject(pbftSubject, logEngineDetails({ pbft: { ...defaultPbftOptions, fastFailover: true }, liars })),
   ],
   models: [explorablePbft],

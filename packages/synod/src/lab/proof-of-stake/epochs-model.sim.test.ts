@@ -4,7 +4,13 @@ import { explorableProofOfStake } from './epochs-model.ts'
 
 // Goal: only a Byzantine third can make two branches final. Method: model-check the voting rules on two branches.
 
-/** The properties that the search has found. `one branch is final` is an invariant, so finding it means a violation. */
+/**
+ * Tries every way in which the validators (`participants`), of which `liars` are Byzantine, can divide their votes
+ * between the branches for this many voting periods (`epochs`). Returns the names of the findings:
+ *
+ * - 'a checkpoint is final' is a goal. It is listed if some block can become final, so the search was not trivial.
+ * - 'one branch is final' is an invariant. It is listed if it is violated, that is, if both branches can become final.
+ */
 function findingsOf(bounds: Readonly<Record<'participants' | 'liars' | 'epochs', number>>): string[] {
   const { findings } = search(explorableProofOfStake.space(bounds))
   return findings.map(({ property }) => property)

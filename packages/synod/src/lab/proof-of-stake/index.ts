@@ -12,10 +12,15 @@ export type { ProofOfStakeSettings } from './settings.ts'
 
 /**
  * The settings in a user's plan are validated against samples: each must have its sample's type, and must be positive
- * if its sample is. A `maturity` of 0 is valid, so its sample is 0 rather than the default.
+ * if its sample is. The protocol's defaults serve as samples, with one exception. `maturity`, the number of blocks
+ * before a reward can be spent, is 100 by default but may be 0, so its sample must be 0.
  */
 const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 
+/**
+ * The entry for proof of stake in the registry of protocols. `synod simulate` runs its `subjects` (the systems under
+ * test), and `synod explore` checks its `models`. The values in `settings` are only samples, and no run uses them.
+ */
 export const proofOfStakeEntry: ProtocolEntry = {
   subjects: [
     registerSubject(proofOfStakeSubject, {

@@ -28,19 +28,24 @@ export const raftSituations: readonly Situation<RaftNode>[] = [
     (before, after) => lastIndexOf(after) < before.lastIndex,
   ),
   onTransition('an entry of an older term was committed by one of the own (Figure 8)', hasCommittedOlderTerm),
+  // `progress` is what the leader knows about each follower, including how it currently sends to it.
   whenever('a leader offered a snapshot', ({ state }) => {
     for (const follower in state.progress) if (state.progress[follower]?.mode === 'snapshot') return true
     return false
   }),
+  // `compacted` is the last entry that was dropped from the log because a snapshot covers it. If that lies beyond the
+  // log's previous end, the snapshot must have come from a peer.
   onTransition('a snapshot replaced a log', (before, after) => after.compacted.index > before.lastIndex),
   onTransition('a log was compacted', (before, after) => after.compacted.index > before.compactedIndex),
   whenever('a read waited for a quorum', ({ state }) => state.reads.length > 0),
   whenever('leadership was handed over', ({ state }) => state.transfer !== undefined),
+  // A hole is a stretch of records that the node's disk has lost. `repair` is set until its peers have restored them.
   whenever('a hole was found in a log', ({ state }) => state.repair !== undefined),
   onTransition(
     'a hole was repaired by the peers',
     (before, after) => before.wasRepairing && after.repair === undefined,
   ),
+  // `incarnation` counts the node's starts.
   whenever('a restart found a log', ({ state, incarnation }) => incarnation > 1 && state.log.length > 0),
 ]
 

@@ -17,7 +17,10 @@ export interface Handler {
 /** Commands become methods of an object, and `await` and `JSON.stringify` would call methods with these names. */
 const reservedNames = new Set(['then', 'toJSON'])
 
-/** Validates the `functions` that a definition has in this field, and pairs each with its schema. */
+/**
+ * Validates a definition's commands or queries, and pairs each function with the schema for its input. `field` is
+ * 'commands' or 'queries', for error messages. `internal` lists the names that clients may not call.
+ */
 export function buildHandlers(
   functions: unknown,
   field: string,
@@ -46,6 +49,7 @@ export function plainEntriesOf(value: unknown, field: string): [string, unknown]
   return Object.entries(value)
 }
 
+/** Accepts any library's schema that implements Standard Schema, an interface with its methods under `~standard`. */
 export function checkedSchema(name: string, schema: unknown): InputSchema {
   if (typeof (schema as Partial<InputSchema> | undefined)?.['~standard']?.validate !== 'function')
     throw new TypeError(`inputs.${name} must be a Standard Schema, such as a schema of Zod or Valibot`)

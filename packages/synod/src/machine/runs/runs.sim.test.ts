@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest'
 import { exploreRuns } from '../../../test/fixtures/replicate/run-model.ts'
 
-// With `execution: 'leader'`, the log has _runs_: what a command did when the leader ran it. A run is _void_ if members
-// skip it, because the state has changed since, and _pipelined_ if it was made before the previous one was applied.
+// With `execution: 'leader'`, only the leader executes a command. It then proposes a _run_: the command's writes and
+// outcome, which all members apply. A run is _void_ if the members skip it, because the state has changed since it was
+// made. It is _pipelined_ if the leader made it on top of a run that was not applied yet.
 //
-// Goal: the safety argument in README.md holds for the real `MachineState` and `Speculation`. Method: an exhaustive search
-// of the logs up to `depth`, which run-model.ts describes. For a longer search, set RUNS_DEPTH.
+// Goal: however runs are lost, duplicated or reordered, the result is as if the calls had executed one after the other.
+// Method: `exploreRuns` builds every log of up to `depth` effective operations, with the production classes, and
+// compares each step with a serial execution. Besides runs, a log can have commands that every member executes,
+// migrations, and the suspension of a timer. For a longer search, set RUNS_DEPTH.
 
 const depth = Number(process.env['RUNS_DEPTH'] ?? 3)
 
@@ -13,7 +16,7 @@ test('every log is a serial execution in which each call takes effect once', () 
   // This throws for a log that is not such an execution.
   const report = exploreRuns(depth)
 
-  // The search has reached every situation that the argument covers.
+  // Passing would prove little unless the search had reached each of these situations.
   expect([...report.situations].toSorted()).toEqual([
     'a call is repeated',
     'a migration is applied',

@@ -73,6 +73,10 @@ export class NothingToSalvage extends Malformed {
 interface Source {
   /** The membership is known only if the snapshot was named by the journal. */
   readonly snapshot: Position & { readonly membership?: Membership }
+  /**
+   * Has the `commands` of the entries after the snapshot, the last index that is known to be committed (`decided`), and
+   * the number of entries that were `omitted` because an earlier one is missing.
+   */
   readonly log: SalvagedLog
 }
 
@@ -204,6 +208,7 @@ function replay<Message, Durable>(
 
   for (const item of items) restoreItem(engine, item)
   const log = engine.salvage()
+  // An engine is `repairing` if it has noticed that records are missing.
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
   return { snapshot, log, isIncomplete: repairing, discardsLogAfterLoss: engine.faultModel.isByzantine }
 }

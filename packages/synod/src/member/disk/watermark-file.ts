@@ -150,6 +150,7 @@ export function readStoredWatermarks(input: Reader): StoredWatermarks {
   const readPeer = (): [NodeId, Watermark] => [input.text(), readWatermark(input)]
 
   // `input.count` reads the length of a list, and checks that so many items of the given size can fit in the input.
+  // A run takes 4 + 4 + 8 bytes. A peer takes the same, plus two texts with 4 bytes each for their lengths.
   const runBytes = 16
   const peerBytesMin = 24
   return {

@@ -12,8 +12,10 @@ export type FinalSaveCore = Pick<
 
 export interface FinalSaveParts {
   readonly applyLoop: Pick<ApplyLoop<never>, 'end'>
+  /** `probe` asks the leader how far it has committed. `confirmations` counts the responses, and has the highest. */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   readonly health: Pick<Health, 'conditionOf' | 'spare'>
+  /** `compaction` starts a snapshot, and `taker` writes it. */
   readonly snapshots: Pick<Snapshots<never>, 'taker' | 'compaction'>
   readonly space: { readonly hasSpaceHere: boolean }
 }
@@ -128,6 +130,7 @@ export class FinalSave {
 
   /** A snapshot cannot begin in the middle of an entry. While the entry makes progress, the next tick tries again. */
   private saveIfBetweenEntries(): void {
+    // `state.stage` belongs to the apply loop, and is unrelated to this class's `stage`.
     const applyLoopState = this.core.state.stage.type
     if (applyLoopState === 'blocked') this.skipSave('the state machine is blocked in the middle of a log entry')
     else if (applyLoopState !== 'inEntry') this.beginSnapshot()

@@ -35,6 +35,8 @@ test.each([
 )
 
 test('excessive drift and a zero delay bound are rejected', () => {
+  // From a drift of 1 / (2 × rounds − 1) on, no length is enough. With 6 rounds and a drift of 1/11, the slowest
+  // clock begins round 6 just as the fastest one ends it.
   expect(() => roundLength({ delayMax: 200, driftMax: 0.1 }, 6)).toThrow('driftMax must be at least 0 and below 1/11')
   expect(() => roundLength({ delayMax: 0, driftMax: 0 }, 1)).toThrow('delayMax must be positive')
 })

@@ -13,6 +13,7 @@ function diskWithRecord(text: string): Pick<Ports['disk'], 'size' | 'read'> {
   out.u32(version)
   out.u32(crc32(encodeUtf8(text)))
   out.text(text)
+  // `control` is the writer's buffer, of which `length` bytes are in use.
   const fileBytes = out.control.slice(0, out.length)
 
   return {
@@ -33,7 +34,7 @@ test.each([
 
   file.load(done)
 
-  // The member starts with a warning, and knows the outcome of no command.
+  // The member starts with a warning, and knows the outcome of no command. `through` is the last one that it knows.
   expect(done).toHaveBeenCalledExactlyOnceWith(undefined)
   expect(warn).toHaveBeenCalledOnce()
   expect(file.through).toBe(0)

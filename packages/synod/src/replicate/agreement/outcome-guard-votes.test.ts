@@ -10,6 +10,13 @@ import {
 // check which votes count at member a, and how it halts if it is _overruled_: the majority contradicts its own outcome.
 //
 // Commands are numbered from 1. Each vote claims that there are three voters, so two votes are a majority.
+//
+// A `GuardedProcess` is member a, reduced to its `guard`, the part that compares outcomes and counts votes:
+//
+// - `run(n)` executes command n as log entry n. It returns the error that rejects the command, or undefined.
+// - `decideVotes` commits a log entry that holds the same vote from each of the `authors`.
+// - `finishEntry` says that this entry is applied, at which point the guard acts on its votes.
+// - `guard.snapshotAt(n)` says that a snapshot holds the first n commands. A restart cannot undo their outcomes.
 
 test('a member whose snapshot contains an overruled command does not start', () => {
   const process = new GuardedProcess()
@@ -19,7 +26,7 @@ test('a member whose snapshot contains an overruled command does not start', () 
   process.finishEntry({ index: 2, commandsSoFar: 1 })
   expect(process.halted?.message).toContain('this member applied command 1, but a majority rejected it')
 
-  // Before it opens, the member loads its own snapshot, which includes command 1.
+  // While it is still reading its directory, the restarted member loads its own snapshot, which includes command 1.
   const restarted = process.restart({ isOpen: false })
   restarted.guard.snapshotAt(1)
   expect(restarted.halted?.message).toContain('needs a repair')
@@ -32,6 +39,7 @@ test.each([
   'a member that is overruled on command 1 after saving $commandsInSnapshot commands is told: $advice',
   ({ commandsInSnapshot, advice }) => {
     const process = new GuardedProcess()
+    // Command 1 throws here, but the majority applies it. A restart helps only if no snapshot has the wrong outcome.
     process.run(1, { throws: applyError })
     process.guard.snapshotAt(commandsInSnapshot)
 
@@ -53,6 +61,7 @@ test('a Byzantine member cannot reject a command by itself, and the others vote 
 
   process.finishEntry({ index: 2, commandsSoFar: 1 })
   expect(process.halted).toBeUndefined()
+  // This is the vote that member a would now send: command 1 was applied.
   expect(process.guard.votes()).toEqual({ type: 'votes', voters: 4, rejected: [], applied: [1] })
 })
 

@@ -10,19 +10,20 @@ import {
   type Subject,
 } from './messages.ts'
 
-// Decodes the JSON head of a message between a client and a member, and checks that its fields have the declared types.
-// Unknown fields are ignored.
+// A message between a client and a member is one line: a JSON object, called its _head_, and optionally a value. This
+// file decodes the head, and checks that its fields have the types that messages.ts declares. Unknown fields are
+// ignored. In both directions, `id` identifies a call within its connection.
 
 const isText = (value: unknown): boolean => typeof value === 'string'
 const isOptionalText = (value: unknown): boolean => value === undefined || isText(value)
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0
 
-/** Throws `Malformed`. */
+/** Decodes the head of a message that a client has sent. Throws `Malformed`. */
 export function readClientMessage(text: string): ClientMessage {
   return readHead(text, isClientMessage) as ClientMessage
 }
 
-/** Throws `Malformed`. */
+/** Decodes the head of a message that a member has sent. Throws `Malformed`. */
 export function readMemberMessage(text: string): MemberMessage {
   return readHead(text, isMemberMessage) as MemberMessage
 }
@@ -43,10 +44,12 @@ function isClientMessage(head: Head): boolean {
     case 'subscribe':
       return isCount(id) && isText(head['after'])
     case 'vouch':
+      // A PBFT client asks for a signed answer. `subjects` lists what it can be about: commands, queries or events.
       return isCount(id) && subjects.includes(head['about'] as Subject) && typeof head['proposes'] === 'boolean'
     case 'admin':
       return isCount(id) && isText(name)
     case 'consumed':
+      // The client has read this much of a stream, so the member may send more.
       return isCount(id) && isCount(head['length'])
     case 'position':
     case 'cancel':
@@ -58,6 +61,12 @@ function isClientMessage(head: Head): boolean {
   }
 }
 
+/**
+ * A client numbers its commands, so that one that it repeats is applied only once. `sequence` is this command's number,
+ * and `lowest` that of the oldest command for which the client still waits. They must be less than `sequenceWindow`
+ * apart. `key` is an idempotency key, and `since` is how many commands the client knew to be applied when it first sent
+ * this one.
+ */
 function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
   if (timeLeft !== undefined && !isCount(timeLeft)) return false
   if (!isCount(sequence) || !isCount(lowest)) return false
@@ -83,6 +92,7 @@ function isMemberMessage(head: Head): boolean {
   }
 }
 
+/** Checks what a member says about itself and its cluster, in a `welcome` or a `status` message. */
 function isStatus({ member, leader, problem, generation, addresses }: Head): boolean {
   if (generation !== undefined && !isCount(generation)) return false
   if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false

@@ -6,12 +6,15 @@ import type { ReplicatedStore } from '../index.ts'
 import type { Operation } from '../index.ts'
 
 // Goal: in Byzantine mode, a store's memory is bounded, and all members reject the same writes for lack of space.
-// `budgeted` creates such a store, and `apply` applies its operations as one command. A compaction frees no memory
-// itself. Each member reclaims that later, at its own speed.
+// A compaction discards old revisions, but frees no memory itself. Each member reclaims that later, at its own speed.
+//
+// `budgeted` creates such a store. `apply` applies operations as one command and returns their results, of which
+// `accepted` counts those that are not errors. `all` is the range of all keys, and `copy(key)` is a put that keeps the
+// key's current value.
 
 test('a full store accepts writes again after a deletion and a compaction, without any alarm', () => {
   const machine = budgeted({ storeBytes: 10_000 })
-  // With its key and overhead, each put takes about a tenth of the store.
+  // With 2 bytes for its key and 128 of overhead, each put takes 1,000 bytes, which is a tenth of the store.
   const whileFilling = apply(machine, ...times(20, (i) => put(`k${i}`, { valueBytes: 870 })))
   expect(accepted(whileFilling)).toBe(10)
 
@@ -27,6 +30,8 @@ test('a full store accepts writes again after a deletion and a compaction, witho
 test('memory stays bounded when writes and compactions outpace incremental reclaiming', () => {
   const machine = budgeted({ storeBytes: 1_000_000 })
 
+  // Each round writes 5,000 revisions of 130 bytes, and compacts them. The test never calls `reclaim`, so a store that
+  // did not reclaim by itself would grow to 6.5 MB.
   for (let round = 0; round < 10; round++) {
     const revision = machine.store.revision + 5000
     apply(machine, ...times(5000, () => put('k')), { type: 'compact', revision, physical: false })
@@ -78,6 +83,7 @@ test('members reject the same operations for lack of space, regardless of reclai
 
       for (const other of [lazy, restored]) {
         expect(apply(other, operation)).toEqual(results)
+        // This size leaves out what is compacted but not reclaimed yet, so it must be the same everywhere.
         expect(other.store.sizeInUseBytes).toBe(eager.store.sizeInUseBytes)
       }
     }

@@ -6,7 +6,7 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // them, unless it has applied writes that they have discarded.
 //
 // - `copyVolumes` copies disks one after the other during writes, so the last copy is the newest.
-// - `restoreVolumes` stops all members, and puts the copies back.
+// - `restoreVolumes` stops all members, and puts the copies back. A member without a copy keeps its disk.
 // - `startAccepting` restarts members with the option `acceptRevertedMajority`. The voters then elect the best
 //   remaining log, which `hasRecovered` reports.
 // - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
@@ -47,6 +47,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restoreVolumes()
 
     cluster.startAccepting(['a', 'b', 'c', 'd'])
+    // d's copy has writes that no voter has. It must halt now, and again after a restart.
     for (let starts = 0; starts < 2; starts++) {
       cluster.operate(2000)
       expect(cluster.node('d').halted?.message).toContain('may have discarded writes that this learner has applied')
@@ -56,8 +57,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.takesWrites(1000)).toBe(true)
   })
 
+  // Here only a is reverted, so no recovery is needed. It _repairs_ its log, by fetching the lost data from its peers.
   test('a repair does not wait for a learner that has never run', () => {
     const cluster = started(engine)
+    // d joins the membership, but its process is never started.
     cluster.change('a', { type: 'addLearner', id: 'd', contact: '' })
     cluster.copyVolumes(['a'])
     cluster.operate(6000)

@@ -36,6 +36,7 @@ export const raft: Exercise<State, Message> = {
   timeLimit: 5000,
   // The time scale of the random runs in milliseconds, which is close to the election timeout.
   pace: 300,
+  // Raft decides a log, and not a single value.
   decidesOnce: false,
   // In a random run, each command is a random integer.
   drawValue: (stream) => choose(stream, 1_000_000),
@@ -44,6 +45,7 @@ export const raft: Exercise<State, Message> = {
     {
       title: 'Elections',
       lessons: ['a-leader-is-lost', 'split-vote'],
+      // `noPlaceholder` forbids a dummy entry at the start of the log, which would make other rules misread indexes.
       rules: [noPlaceholder, ...electionRules],
       invariants: figure3.filter(({ name }) => name === 'election safety'),
       scripts: [...electionScripts, ...timerScripts],
@@ -66,8 +68,8 @@ export const raft: Exercise<State, Message> = {
         name: 'random-network',
         title: 'Commands under network faults',
         crashes: false,
-        // The student implements `commitOwnTerm` only in the last stage, but a random run can already break that rule.
-        // Such a run ends without a verdict.
+        // `commitOwnTerm` is the rule that a leader counts replicas only for entries of its own term. The student
+        // implements it in the last stage, but a random run can already break it. Such a run ends without a verdict.
         postponed: commitOwnTerm,
       },
     },

@@ -48,6 +48,8 @@ export class Steps {
     const deliverable = new Deliverable(state.messages, this.faulty)
     for (const [i, replica] of state.processes.entries()) {
       const id = present(this.honest[i], 'each process is an honest replica')
+      // Runs `act` on a copy of the replica. Each call starts from the same state, so two calls are alternatives, and
+      // not a sequence.
       const step = (text: string, act: (pbft: Pbft) => void): Outcome => {
         const outcome = this.outcomeOf(id, replica, text, act)
         const hasEffect = outcome.changed || outcome.sent.some((sent) => !deliverable.has(sent))
@@ -55,6 +57,7 @@ export class Steps {
         return outcome
       }
 
+      // Each of these methods calls `step` for every step of its kind that the replica could take next.
       const turn = { id, replica, deliverable, step }
       this.propose(turn)
       this.deliverPrepares(turn)

@@ -9,7 +9,8 @@ import { initialState } from '../state.ts'
 //
 // A `World` is a simulated cluster, in which messages and disk syncs take 1 ms by default. `elect` starts it with the
 // given leader, whose no-op has index 1. `run(ms)` lets time pass, `deliver()` only delivers messages, and
-// `partition(['a'])` isolates a. An acknowledgement is an `appended` message, and the leader sends one to itself too.
+// `partition(['a'])` isolates a. `fire(member, timer)` expires a timer, and `reach(condition)` runs until the condition
+// holds. An acknowledgement is an `appended` message, and the leader sends one to itself too.
 
 // Goal: no follower counts twice, nor for what it acknowledged to an earlier leader (etcd's
 // TestLeaderMsgAppSelfAckAfterTermChange). Method: acknowledgements are repeated, and replayed from the term before.
@@ -42,7 +43,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
     world.raft('a').resign()
 
     world.heal()
-    // Once their leases end, b and c consider candidates again.
+    // A follower ignores candidates for a while after it has heard from a leader. End that time, its `lease`.
     for (const id of ['b', 'c']) world.fire(id, 'lease')
     world.fire('a', 'election')
     world.reach(() => world.state('a').role === 'leader')

@@ -6,7 +6,8 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 //
 // A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
 // time pass, and `deliver()` only delivers messages. `read(member, readId)` begins a read, and returns whether the
-// member has accepted it. The outcome appears in `happenings`, as `readable` or `unreadable`.
+// member has accepted it. The outcome appears in `happenings`, as `readable` or `unreadable`. `partition(['a'])`
+// isolates a, `fire(member, timer)` expires a timer, and `reach(condition)` runs until the condition holds.
 
 // Goal: only responses to messages that were sent after a read arrived can confirm it (etcd#20418). Method: the tests
 // replay old responses, depose a leader unnoticed, and reuse a read ID.
@@ -35,8 +36,9 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     world.partition(['a'])
     const { currentTerm: term } = world.state('a')
 
-    // A follower that runs an older release repeats the request's round, which may be from before a restart of the
-    // leader. 700 stands for such a round, far beyond the current one.
+    // A rejection at index 0 is how a follower responds to a request from an earlier term. If it runs an older release,
+    // it repeats the request's round, which may be from before a restart of the leader. 700 stands for such a round.
+    // It is far beyond the current one, so a leader that believed it would confirm the read at once.
     const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
     world.raft('a').receive({ type: 'appended', term, matchIndex: 0, rejection, round: 700 }, 'b')
     world.read('a', 1)

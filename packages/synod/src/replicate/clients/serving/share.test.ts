@@ -8,7 +8,11 @@ import { Share } from './share.ts'
 // `begin` returns undefined if a call may start at once, and otherwise a promise that resolves when its turn comes.
 
 const mebibyte = 2 ** 20
-/** It allows 32 MiB of decoded input, so one input of 40 MiB makes the others wait. */
+/**
+ * The budget for a heap of 256 MiB. It allows 32 MiB of decoded input in all, and 2 MiB of results per connection. A
+ * call is admitted while the use is below the limit, whatever its own size. So one input of 40 MiB gets in, and then
+ * makes the others wait.
+ */
 const newBudget = (): Budget => new Budget(limitsFor(256 * mebibyte))
 
 /**
@@ -33,6 +37,7 @@ test('connections take turns to decode their inputs, and a small read does not w
     shares[name].finish(claim)
   }
 
+  // All four wait behind `first`. Although both of a's calls arrive before b's, the connections must then alternate.
   const calls = [serve('a'), serve('a'), serve('b'), serve('b')]
   await nextTick()
   expect(admitted).toEqual([])
@@ -63,7 +68,11 @@ test('a closed connection returns all that it has taken', async () => {
   // The connection also has some bytes in its buffers.
   share.updateBuffers({ unsent: 5, partialInput: 5 })
 
-  // The first call gets all it needs. The second waits for space for its result, and the third to decode its input.
+  // The three calls end up in different stages:
+  //
+  // 1. The first gets all it needs. Its result of 10 MiB uses up the connection's space for results.
+  // 2. The second uses up the space for inputs, and waits for space for its result.
+  // 3. The third waits to decode its input.
   const claims = [claimOf(1), claimOf(40 * mebibyte), claimOf(1)]
   const calls = claims.map(async (claim) => {
     await share.begin(claim)
