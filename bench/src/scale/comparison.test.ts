@@ -13,7 +13,8 @@ const rows = [
 
 /** `putsKept` is Synod's rate of puts with 4,000 keys, as a fraction of its rate with 1,000 keys. */
 function compared({ putsKept }: { putsKept: number }): Comparison {
-  // Each server and row has a list of rounds. The table shows their median.
+  // Each key is a server and the name of a row. Its value has the figures of each round of measuring. The table shows
+  // their median, which is 400 for the two rounds of 300 and 500.
   const results: [string, Values[]][] = [
     ['etcd puts 1000', [{ puts: 100 }]],
     ['synod puts 1000', [{ puts: 300 }, { puts: 500 }]],
@@ -26,6 +27,7 @@ function compared({ putsKept }: { putsKept: number }): Comparison {
 }
 
 test('the table shows each figure by key count, and checks the last value against its target', () => {
+  // The ratio is Synod's value divided by etcd's, with the most keys. For the puts, that is 200 / 90.
   expect(compared({ putsKept: 0.5 }).table()).toBe(
     `|  | server | 1,000 keys | 4,000 keys | ratio | target |
 | --- | --- | --- | --- | --- | --- |

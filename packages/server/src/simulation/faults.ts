@@ -7,12 +7,19 @@ import { Socket } from './node/network/socket.ts'
 import type { Route } from './os/network.ts'
 
 // How the faults of processes, links, clocks and disks are carried out. The table `faultKinds` has an implementation
-// for every `FaultType`. Its `begin` starts the fault, and returns the function that ends it.
+// for every `FaultType`. Its `begin` starts the fault at a machine, the `target`, and returns the function that ends
+// it. An implementation may also have these fields:
+//
+// - `sequence` says how random faults of this type are drawn. By default, they begin at random times. An `aimed` one
+//   begins during a client's call, and an `extra` one is drawn only on request.
+// - `drawDetails` fills in the fault's random parameters before it begins.
+// - `obstacle` returns why a target cannot have the fault, or undefined if it can.
+// - `hidesEnd` leaves the end of the fault out of the timeline.
 
 /**
  * A fault that delays or drops packets. A route is one direction of a connection, with three roles: the sender
  * (`from`), the receiver (`to`), and the machine that opened the connection (`opener`). The fault hits the routes on
- * which its target has one of `roles`.
+ * which its target has one of `roles`. By default, the delay is infinite (`dropped`), which loses the packet.
  */
 function networkFault(
   roles: readonly (keyof Route)[],
@@ -64,6 +71,7 @@ const clockDrift: FaultKind = {
   begin: ({ target, rate = 1 }) => target.drift(rate),
 }
 
+/** A jump in milliseconds, ahead or back. It first picks a scale (a second, a minute or an hour), and then the size. */
 function drawClockOffset(random: RandomState): number {
   const sign = pick(random, [-1, 1])
   const longest = pick(random, [1000, 60_000, 3_600_000])

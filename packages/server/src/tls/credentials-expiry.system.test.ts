@@ -3,8 +3,12 @@ import { TestAuthority } from '../../test/fixtures/certificates.ts'
 import { bundle, ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
 import { authority, writeTlsFiles } from '../../test/fixtures/tls/tls-files.ts'
 
-// A member warns at startup if a certificate that it needs expires soon. `authority` is a CA with 10 days left, and
-// issues certificates that last `to` days from now. The logged days are rounded down, so 10 days appear as 9.
+// A member warns at startup if a certificate that it needs expires soon. The warning begins when half of the lifetime
+// is left, but no earlier than 30 days and no later than 14 days before the end.
+//
+// A `TestAuthority`, such as `authority`, is a CA with 10 days left. It issues certificates that last `to` days from
+// now. `writeTlsFiles` writes a certificate with its key (`pair`) and a CA file, and `open` loads them as a member
+// does. The logged days are rounded down, so 10 days appear as 9.
 
 describe('the warning before an expiry', () => {
   test('names only the CA if the certificate has 40 days left', () => {
@@ -26,6 +30,7 @@ describe('the warning before an expiry', () => {
   })
 
   test('does not name a new certificate that lasts 30 days', () => {
+    // With a fixed limit of 30 days, this certificate would get a warning from its first day on.
     const files = writeTlsFiles({ pair: authority.issue({ to: 30 }) })
 
     files.open()
@@ -36,7 +41,8 @@ describe('the warning before an expiry', () => {
 
 test('a certificate expires with its intermediate, but not with one that it does not need', () => {
   // The chain is root, middle, issuer, leaf. `companyCa(parent)` creates a CA below `parent`, or else a root, and
-  // `days` is the validity in days from now. `middle` expires in 5 days, and the leaf in 60.
+  // `days` is the start and the end of the validity, in days from now. `middle` expires in 5 days, and the leaf in 60.
+  // The extra half day keeps those numbers from being rounded down.
   const root = companyCa()
   const middle = companyCa(root, { commonNames: ['Middle'], days: [-2, 5.5] })
   const issuer = companyCa(middle)
@@ -55,7 +61,7 @@ test('a certificate expires with its intermediate, but not with one that it does
   const expiresWithLeaf = { daysLeft: 60, logged: [] }
 
   expect(openLeaf({ inFile: [issuer, middle], trusted: root })).toEqual(expiresWithMiddle)
-  // An unrelated CA is trusted, so the whole chain is needed.
+  // If the trusted CA is unrelated, no certificate of the chain is trusted directly, so all of them count as needed.
   expect(openLeaf({ inFile: [root, middle, issuer], trusted: companyCa() })).toEqual(expiresWithMiddle)
 
   // `middle` is not needed if the CA below it is trusted, or if the file also has its renewal.

@@ -7,8 +7,8 @@ import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 
 // Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated members of
 // a ledger, whose command `add` appends an entry. Their disks are copied at different times, and later all put back.
-// That loses acknowledged commands, so the members continue only with `acceptRevertedMajority`. `withLedger` only
-// provides the simulation.
+// That loses acknowledged commands, so the members continue only with `acceptRevertedMajority`. They then _recover_:
+// they go on from the newest copy. `withLedger(noMembers, …)` only provides the simulation, and starts no member.
 
 /** Starts the member again whenever it stops by itself. */
 async function supervise(node: string): Promise<void> {
@@ -29,14 +29,18 @@ test('after a recovery, a running client is denied, and a new one sees the newes
     const restoreCopies: (() => void)[] = []
     for (const name of names) {
       await running.commands.add(`before the copy of ${name}`)
+      // Every 5 seconds, a member saves how far its peers' journals have come. Wait for that, so that a later copy
+      // shows that the earlier ones are out of date.
       await sleep(6000)
       restoreCopies.push(copyVolume(world, name))
     }
+    // This entry is acknowledged, but is in none of the copies.
     await running.commands.add('lost')
 
     restartFromCopies(world, restoreCopies)
     await sleep(1000)
 
+    // The running client may rely on the lost entry, so it refuses to continue with the recovered cluster.
     await expect(running.commands.add('denied')).rejects.toMatchObject(rejected('denied'))
     const entries = await connect<typeof machine>(addresses).queries.all()
     expect(entries).toEqual(names.map((name) => `before the copy of ${name}`))

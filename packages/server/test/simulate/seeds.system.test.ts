@@ -2,11 +2,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { run, runHere, synod } from '../fixtures/processes.ts'
 import { oneCrashScenario, scenarioFile } from '../fixtures/study/simulate-command.ts'
 
-// Which seeds a campaign of `synod simulate` runs, and when it ends. `run` runs a `synod` command in a process of its
-// own, and `runHere` in this process. `synod` only starts the process.
+// A campaign of `synod simulate` is a series of runs, one for each seed. These tests check which seeds it runs, when it
+// ends, and what it prints. `run` runs a `synod` command in a process of its own, and `runHere` in this process.
+// `synod` only starts the process.
 
 describe('a campaign', () => {
   test('runs until the requested hours have been simulated', async () => {
+    // 0.003 hours are 10.8 seconds. Each run simulates at least one second, so about 11 runs are enough.
     const path = scenarioFile({ ...oneCrashScenario, duration: 1000, faults: [] })
 
     const { stdout } = await run(['simulate', '--hours', '0.003', '--scenario', path, '--json'])
@@ -29,7 +31,7 @@ describe('a campaign', () => {
 
     const { stdout } = await runHere([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
 
-    // Machine 3, counted from 0, with one seed for each machine from 101 on.
+    // Each machine gets one seed. Machine 0 gets 101, so machine 3 gets 104.
     expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })
   })
 

@@ -9,6 +9,12 @@ import { Meter } from './limits.ts'
 import type { Limits } from './limits.ts'
 import type { Model } from './model.ts'
 
+// A history is checked in _partitions_: independent parts of the state, such as keys. If one is not linearizable, the
+// `verdict` names that partition and its _blocked_ call, the first one whose response no legal order can explain.
+//
+// The timeline draws each call as a bar. For a call it can also show a _partial linearization_: a legal order of some
+// of the calls, which includes that one. A `Draft` collects the bars and these orders.
+
 /** Above this many calls, only some are drawn (see `selectCalls`). */
 const drawnMax = 10_000
 
@@ -16,8 +22,8 @@ const drawnMax = 10_000
 const drawingSteps = 300_000
 
 /**
- * Computes the data for a history's timeline. It searches each partition again, to show how far each call can be
- * linearized. If a limit is reached, the drawing just has fewer partial linearizations.
+ * Computes the data for a history's timeline. It searches each partition again, to find the partial linearizations. If
+ * a limit is reached, the drawing just has fewer of them.
  */
 export function draw<Operation, Result, State>(
   history: History<Operation, Result>,
@@ -38,8 +44,8 @@ export function draw<Operation, Result, State>(
   const parts = partition(prepareCalls(withoutRejected(shown), model), model)
   const failing = verdict.outcome === 'not-linearizable' ? verdict.partition : undefined
   // The failing partition goes first, before the others use up the limits.
-  const inOrder = [...parts].toSorted(([a], [b]) => Number(b === failing) - Number(a === failing))
-  for (const [, part] of inOrder) draft.linearize(part, meter)
+  const failingFirst = [...parts].toSorted(([a], [b]) => Number(b === failing) - Number(a === failing))
+  for (const [, part] of failingFirst) draft.linearize(part, meter)
   return draft.finish(calls.length)
 }
 
@@ -57,6 +63,7 @@ function selectCalls<Operation, Result, State>(
   return inPartition.slice(Math.max(0, blockedIndex - drawnMax / 2), blockedIndex + drawnMax / 2)
 }
 
+/** How a call is highlighted: as the blocked call, as a part of the explanation (`window`), or not at all. */
 function markOf<Operation, Result>(
   call: Call<Operation, Result>,
   verdict: Verdict<Operation, Result>,

@@ -19,8 +19,10 @@ import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writ
 /** The version that this release writes. A head and the records of its segment always have the same version. */
 export const formatVersion: number = formatVersions.highest
 /**
- * Two places use a version's difference from this one, so that version 3 becomes 0, and version 4 becomes 1. A record's
- * header stores that difference. A head stores the full version, and starts its checksum from the difference.
+ * Two places in the format count versions from this one, so that version 3 becomes 0, and version 4 becomes 1:
+ *
+ * - the version field of a record's header
+ * - the initial value of a head's checksum (but the head's version field has the full number)
  */
 const baseVersion = 3
 
@@ -295,7 +297,7 @@ function decodeHead(bytes: Uint8Array, checksum: Checksum): SegmentHead | undefi
 
 /**
  * Writes header, control and payload to the start of `out`, which must be long enough. Returns the length, padding
- * included.
+ * included. `body` holds the encoded items. Its `length` is that of the control part alone.
  */
 export function encodeRecord(
   header: Omit<RecordHeader, 'version' | 'control' | 'payload'>,
@@ -401,7 +403,7 @@ function setU53(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true)
 }
 
-/** Reads the low 53 bits of eight bytes. */
+/** Reads the low 53 bits of eight bytes: 21 bits of the high word (0x20_0000 is 2²¹), and all 32 of the low word. */
 function getU53(view: DataView, at: number): number {
   return (view.getUint32(at + 4, true) % 0x20_0000) * 0x1_0000_0000 + view.getUint32(at, true)
 }

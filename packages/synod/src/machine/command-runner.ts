@@ -7,7 +7,8 @@
  *    members may have different code, so the guard may first have them vote, or may halt this member.
  * 4. The change is committed or rolled back. The caller gets the _outcome_: the code's `answer`, or the error.
  *
- * Migrations, and writes that the leader has recorded, also count as commands and pass through the same steps.
+ * A migration counts as a command too, and passes through the same steps. So does a _run_: with `execution: 'leader'`,
+ * only the leader executes a command, and the log gets a record of its writes.
  *
  * @module
  */
@@ -45,14 +46,18 @@ export interface CommandHost extends TransactionHost {
   /** Whether this member's code can run that version. */
   readonly isSupported: boolean
   readonly signedBatches: SignedBatches
-  /** The effects that are not yet performed, by ID. */
+  /** The effects (actions outside the cluster) that commands have requested and that are not yet performed, by ID. */
   readonly effects: Map<number, unknown>
+  /** The ID of the latest effect. */
   lastEffect: number
   /** The number of the latest command. */
   commands: number
   /** The time of the latest command that was applied. */
   clock: number
-  /** Identifies the state that the leader's last recorded command has left. Any other change clears it. */
+  /**
+   * A number that identifies the state after the last run. The next run's writes are valid only for the state on which
+   * the leader recorded them, so any other change to the state must clear this.
+   */
   lastRun: number | undefined
 }
 
@@ -71,8 +76,9 @@ export class CommandRunner {
   applyCommand(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
     if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
 
-    // Only version 0 has commands that are not strict, which means not checked for mistakes in the user's code. Any
-    // that is still in flight after an upgrade is made strict.
+    // Only version 0 can have commands that are not _strict_. A strict command is rejected for certain mistakes in the
+    // user's code that the earliest releases let pass. Once the machine has a version, every command is made strict,
+    // even one that was proposed before the upgrade.
     const rules = given.isStrict || this.state.version === 0 ? given : { ...given, isStrict: true }
     this.state.inForce.command = rules
 
@@ -99,7 +105,7 @@ export class CommandRunner {
     const { code } = this.parts
     if (!this.state.isSupported) throw code.unsupported(this.state.version)
 
-    // A machine without a version has no time.
+    // Only a machine that declares a version gives each command a time of its own.
     const commandTime = this.state.version === 0 ? undefined : time
     const transaction = this.beginTransaction(entry, this.state.version, commandTime)
     transaction.signer = signer
@@ -122,8 +128,9 @@ export class CommandRunner {
   conclude(index: Index, outcome: Outcome): Outcome {
     const { guard } = this.parts
 
-    // The guard calls `attempt` to learn what the command throws, and may hold a vote if there is an error. A rejection
-    // that the log itself records (`isLogged`) is the same under any code. It needs no vote, so it is not passed on.
+    // The guard calls `attempt` to learn what the command throws, and may hold a vote if there is an error. Here,
+    // `attempt` runs nothing, and only reports the known rejection. It reports no error if the log itself records the
+    // rejection (`isLogged`): all members then see the same outcome whatever their code, so they need no vote.
     const needsVotes = outcome.type === 'thrown' && outcome.isLogged !== true
     const attempt = (): Thrown | undefined => (needsVotes ? outcome : undefined)
 
@@ -143,6 +150,7 @@ export class CommandRunner {
 
   /** Runs the user's code as the next command, and commits its change unless that is rejected. */
   runUserCode(entry: Entry, transaction: Transaction, change: (context: CommandContext<unknown>) => unknown): Outcome {
+    // `withInputs` calls a function while `Date.now` and `Math.random` give results that are the same on all members.
     const { withInputs } = this.parts
 
     let answer: unknown
@@ -205,6 +213,7 @@ export class CommandRunner {
     const thrown = guard === undefined ? attempt() : guard.outcomeOf(this.state.commands, attempt, place)
     if (thrown !== undefined && isAttempted) this.state.storage.rollback()
 
+    // A vote has begun. Give the command number back, because the command will take it again after the vote.
     if (thrown !== undefined && guard?.isWaiting === true) {
       this.state.commands--
       throw new Postponed()

@@ -42,7 +42,10 @@ export function checkNotEdited(migrations: readonly string[], stored: readonly n
     )
 }
 
-/** Runs the migrations, except the first `doneCount`. Returns a checksum of the rows that they have written. */
+/**
+ * Runs the migrations, except the first `doneCount`. `inputs` has the time and the random numbers that their SQL sees.
+ * Returns a checksum of the rows that they have written.
+ */
 export function runMigrations(
   connection: Connection,
   migrations: readonly string[],
@@ -59,8 +62,8 @@ export function runMigrations(
       if (error instanceof StorageFailure || !isError(error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
-    // This is another checksum, the one of the whole database that members compare. If members have run different
-    // migrations, it must differ even if no row does.
+    // Unlike `rowsSum`, `connection.checksum` covers the whole database, and members compare it. Add the fingerprint,
+    // so that it differs between members that have run different migrations, even if all their rows are equal.
     connection.checksum.add(fingerprintOf(sql))
   }
   return rowsSum
@@ -76,7 +79,8 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   // Create Synod's own tables, as in a real database, so that a migration cannot take their names.
   writeBookmark(connection.db, emptyBookmark)
 
-  // Each migration has its own inputs, and so needs its own call, in which it is the only one that is not done yet.
+  // Runs the migrations with the indexes from `from` to before `to`. Each has its own inputs, so each needs its own
+  // call. For index 2, that call gets the first three migrations, and is told that two of them are done.
   const runRange = (from: number, to: number): void => {
     for (let doneCount = from; doneCount < to; doneCount++)
       runMigrations(connection, migrations.slice(0, doneCount + 1), doneCount, initialInputs(doneCount))

@@ -17,6 +17,8 @@ import { execute, kysely } from './orm/kysely.ts'
 // `values()`. `record` and `replay` do the two steps separately.
 
 test('a replay skips the random numbers that queries and JavaScript have drawn', () => {
+  // All random numbers of a command come from one sequence, but a replay runs only the three inserts. Unless it skips
+  // the numbers that were drawn between them, the follower inserts other values than the leader has returned.
   const { outcome, values } = replicate(keylessTable, (db, { random }) => {
     const insert = db.prepare('INSERT INTO t VALUES (hex(randomblob(4))) RETURNING v', { returnArrays: true })
 

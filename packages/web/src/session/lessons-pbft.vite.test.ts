@@ -11,11 +11,13 @@ import { openLesson } from '../../test/fixtures/session/student.ts'
 test('a pre-prepare has a label even if no replica accepts its request', async () => {
   const reading = await openLesson('#s=a-lying-primary&step=8')
 
-  // A label is a part of the picture with the names `label PHASE REPLICA`.
+  // `partsOf` draws the picture at a width in pixels, and returns each of its parts as a list of names. A label has the
+  // names `label PHASE REPLICA`.
   const widthForTwoViews = 1400
   const labels = partsOf(reading, widthForTwoViews).filter((names) => matches('label pre-prepare', names))
   const labeledReplicas = labels.map((names) => names.at(-1))
 
+  // A primary sends its pre-prepare to the other three replicas. The primary is a in view 0, and b in view 1.
   const receiversInView0 = ['b', 'c', 'd']
   const receiversInView1 = ['a', 'c', 'd']
   expect(labeledReplicas).toEqual([...receiversInView0, ...receiversInView1])
@@ -35,6 +37,7 @@ test('the PBFT client has the replies that the lesson speaks of', async () => {
     { step: 6, replies: [] },
     { step: 8, replies: ['b'] },
     { step: 9, replies: ['b', 'd'] },
+    // This step shows another run, in which d is faulty and sends nothing.
     { step: 10, replies: ['a', 'b', 'c'] },
   ]
 

@@ -27,7 +27,10 @@ export async function startPod(options: PodOptions): Promise<number> {
   // Validate the settings now, for a member without peers. `prepareMember` may add this pod to the cluster, which must
   // not happen if the member then cannot start.
   const { directory } = resolveConfig(pod.startOptions([]))
+  // This throws if the directory has another program's data.
   refuseForeignData(directory, options)
+
+  // The log has Synod's own format, and does not imitate etcd's.
   const asEtcd = false
   const log = openProcessLog(options, directory, asEtcd)
 
@@ -89,12 +92,13 @@ async function reconcileOnce(
     return undefined
   }
 
-  // Ask this pod's own member for the membership. A missing quorum is not reported, because the member logs that
-  // itself.
+  // Ask this pod's own member for the membership. A pod is identified by its `ordinal`, its number in the StatefulSet.
+  // A missing quorum is not reported, because the member logs that itself.
   const membership = await attempt(pod.membership([pod.ordinal]))
   if (membership instanceof CommandError) return isUnavailable(membership) ? undefined : membership
 
   // Record the cluster in every round, because a reinstallation of the Helm chart may have emptied the ConfigMap.
+  // `forcedFrom` lists the clusters that this one has replaced through `--force-new-cluster`.
   await recordCluster(pod, membership.cluster, await volume.forcedFrom())
   // After a scale-down, a pod may have been deleted before it could remove its own member.
   const [failure] = await removeSurplus(pod, membership, log)

@@ -32,6 +32,8 @@ export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P
     const { envelopes } = this.transitions
     this.irrelevant = deliverable.filter((envelope) => this.irrelevantEnvelopes.has(state, envelope))
     for (const envelope of this.irrelevant) {
+      // Deliver the message to the recipient's current state. An outcome is `idle` if the node is unchanged, and has
+      // neither sent nor output anything.
       const outcomes = this.transitions.deliveryTransitions(state[envelopes.to(envelope)] ?? 0, envelope)
       if (outcomes.some(({ idle }) => !idle)) throw new NotIrrelevant(this.text(envelope, 'its delivery has an effect'))
     }

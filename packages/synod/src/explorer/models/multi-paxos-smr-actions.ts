@@ -6,6 +6,10 @@ import type { Command, Effect, Instance, Message, Observed, Replica, State, Vote
 //
 // The field names are those of the TLA+ specification. `instances` is a replica's log, `balMaxKnown` is the highest
 // ballot that it has seen, and `balPrepared` is the ballot that a majority has promised to it as a leader, or 0.
+// `commitUpTo` counts its committed slots, and so is also the index of the next slot to commit.
+//
+// The replicated state is one register, `value`. A command is just a name, such as `write 1` or `read 1`, and a write
+// stores its own name. `shared.observed` lists the requests and responses that the clients have seen.
 
 /** When the leader changes, each slot that was being accepted goes back to being prepared. */
 function prepareAgain(instances: readonly Instance[]): Instance[] {
@@ -166,6 +170,7 @@ export function handleAcceptReplies(
 
   const command = replica.instances[slot]?.command ?? ''
   const pending = shared.pending.filter((other) => other !== command)
+  // The response has the register's value from before the command.
   const observed = withObserved(shared.observed, { type: 'answer', command, was: replica.value })
   return { ...change, shared: { pending, observed }, sends: [{ type: 'commitNotice', upTo: slot + 1 }] }
 }

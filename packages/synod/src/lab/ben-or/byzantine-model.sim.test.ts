@@ -14,6 +14,7 @@ function explore(bounds: Partial<ByzantineBounds>): SearchReport {
 }
 
 test('one Byzantine participant violates no property', () => {
+  // There are five honest participants. The cases with 3, 4 and 5 ones mirror these, as the next test shows.
   for (const ones of [0, 1, 2]) {
     const { findings, complete } = explore({ ones })
     expect(complete).toBe(true)
@@ -23,6 +24,7 @@ test('one Byzantine participant violates no property', () => {
 
 test('the values 0 and 1 are symmetric', () => {
   for (const ones of [0, 1, 2]) {
+    // `states` counts the distinct states of a search, and `generated` also the duplicates.
     const { states, generated } = explore({ ones })
     // Swap the initial values of the five honest participants.
     const mirrored = explore({ ones: 5 - ones })

@@ -9,6 +9,10 @@ import { chandraTouegModel, type ChandraTouegBounds, type ChandraTouegPast } fro
 
 type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
 
+/**
+ * The limits of one run. `proposals` counts the different values, and `suspicions` how often a coordinator may be
+ * suspected. With `lateDisk`, a record becomes durable in a separate event, so a crash can lose it.
+ */
 const small: ChandraTouegBounds = { servers: 3, rounds: 2, proposals: 2, crashes: 0, suspicions: 0, lateDisk: false }
 
 /** `variant` replaces the protocol's class. The other options override fields of the model. */
@@ -19,6 +23,7 @@ function explore(
   return search(new ActorSpace({ ...chandraTouegModel({ ...small, ...bounds }, variant), ...overrides }))
 }
 
+/** A finding of the kind `always` is a violated invariant. Its `path` lists the events that lead to it. */
 function firstViolation({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
@@ -30,7 +35,8 @@ describe('an exhaustive search', () => {
     { servers: 2, suspicions: 1, crashes: 1, proposals: 1, lateDisk: true },
   ])('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const pruned = explore(bounds)
-    // With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant.
+    // The search normally prunes the messages that the model says can have no more effect. With `prove`, it delivers
+    // them too, and throws if one does have an effect.
     const unpruned = explore(bounds, { prove: true })
 
     for (const report of [pruned, unpruned]) {
@@ -41,14 +47,17 @@ describe('an exhaustive search', () => {
   })
 })
 
-/** A buggy variant whose quorum is one of two, as progress with n = 2f would require. */
+/** A buggy variant for two nodes, which tries to tolerate a crash by letting one node alone be a quorum. */
 class HalfIsEnough extends ChandraToueg {
   protected override get quorum(): number {
     return 1
   }
 }
 
-/** A buggy variant that does not restore the estimate that it has adopted. */
+/**
+ * A buggy variant that forgets at a restart which value it has adopted. A `stand` record stores that value as
+ * `estimate`, and the round in which it was adopted as `timestamp`.
+ */
 class Forgetful extends ChandraToueg {
   override restore(record: Durable): void {
     super.restore(record.type === 'stand' ? { ...record, estimate: undefined, timestamp: 0 } : record)
@@ -64,7 +73,8 @@ describe('omitting a rule yields a shortest counterexample', () => {
   })
 
   test('pitfall L8: a restart forgets the adopted estimate', () => {
-    // Leave out the properties that compare a node before and after each event, so that the search goes on to the harm.
+    // The model's `steps` compare a node before and after each event, and would stop the search at the restart itself.
+    // Leave them out, so that it goes on until the lost estimate does harm.
     const withoutStepProperties = { steps: [] }
     const finding = firstViolation(
       explore({ suspicions: 1, crashes: 1 }, { variant: Forgetful, ...withoutStepProperties }),

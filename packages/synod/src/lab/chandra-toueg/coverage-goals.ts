@@ -17,7 +17,8 @@ function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
 }
 
 /**
- * The situations that at least some runs should reach. A condition gets the node of the latest event, and all nodes.
+ * The situations that at least some runs should reach. The condition of `whenever` gets the node of the latest event,
+ * and all nodes. `onChange` follows one value of each node, and its condition gets the old and the new value.
  */
 export function coverageGoals(): readonly Situation<Node>[] {
   return [
@@ -42,7 +43,8 @@ export function coverageGoals(): readonly Situation<Node>[] {
           id !== node.id && state.decided !== undefined && node.state.detection.output.suspected.includes(id),
       ),
     ),
-    // The node has reported its decision again after a restart.
+    // `decided` lists the node's reports of its decision, each with the number of the start in which it was made. So
+    // the node has reported its decision again after a restart.
     whenever('decided in two lives', ({ decided }) => new Set(decided.map(({ incarnation }) => incarnation)).size > 1),
     // The node has skipped a round.
     onChange(

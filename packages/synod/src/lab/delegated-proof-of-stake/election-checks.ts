@@ -25,8 +25,11 @@ export function checkElection(entry: Entry, { genesis, producers }: DelegatedPro
   const hasThird = (id: NodeId): boolean => supportOf(id) > totalStake / 3
 
   // Whoever has a vote from a holder with stake is a candidate. A candidate is eligible if more than a third of all
-  // stake supports it. The election is undisputed if there are candidates and all of them are eligible. Otherwise the
-  // current producers are eligible too.
+  // stake supports it, so that a small holder cannot fill vacant seats alone. The current producers are eligible too,
+  // unless the election is undisputed: there are candidates, and all of them have that third.
+  //
+  // For example, a, b and c are the producers. If all holders vote for a and b, that is undisputed, and c loses its
+  // seat. If a holder of 1% votes for x instead, x is not eligible, and c stays.
   const candidates = holders
     .flatMap(([holder, stake]) => (stake > 0 ? votedFor(holder) : []))
     .filter((id) => !barred.includes(id))

@@ -22,7 +22,8 @@ export function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, p
   const { schedule, next } = parent
   const { proposed, irreversible } = computeFinality(state, entry, parent)
 
-  // A waiting schedule takes over as soon as its election is irreversible. Both stages then restart from that height.
+  // A waiting schedule takes over as soon as the block that elected it, at `next.height`, is irreversible. The proposed
+  // and the irreversible height then both restart from there.
   const handsOver = next !== undefined && irreversible >= next.height
   const expected = handsOver
     ? { schedule: next.schedule, term: next.height, proposed: next.height, irreversible: next.height }
@@ -53,14 +54,16 @@ function computeFinality(
   const countedBlocks = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
   const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * parent.schedule.length
 
-  // The first stage. The proposed height can rise only to that of a block which the new block confirms. `ancestry`
-  // lists the blocks above a height, newest first, so the first one with a quorum is the highest.
+  // Stage 1: find the proposed height. Only a height that the new block confirms can have gained a quorum. If block 9
+  // confirms from 6 on, and 6 is proposed already, then the candidates are 9, 8 and 7. `ancestry` lists them in that
+  // order, so the first one with a quorum is the highest.
   const newlyConfirmed = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
   const highestWithQuorum = newlyConfirmed.find(({ height }) => isQuorum(producersConfirming(height, countedBlocks)))
   const proposed = highestWithQuorum?.height ?? parent.proposed
 
-  // The second stage needs the proposed height as of each block. For the new block, the node's value is under test, so
-  // the value that was just computed takes its place.
+  // Stage 2: find the irreversible height. A producer shows that it knows a height to be proposed by making a block at
+  // which that is so. It is then normally locked on that height (see `producersLockedOn`). Earlier blocks store their
+  // proposed height. For the new block, the stored value is under test, so use the one from stage 1.
   const proposedAt = (counted: Entry): number => (counted === entry ? proposed : counted.proposed)
   const isLocked = (height: number): boolean => isQuorum(producersLockedOn(height, countedBlocks, proposedAt))
 
@@ -99,6 +102,8 @@ function producersLockedOn(
   // Go through the blocks from the oldest to the newest.
   for (const entry of countedBlocks.toReversed()) {
     const { producer, confirmsFrom } = entry.block
+    // The heights that the producer has skipped since its previous block here. They matter only if there are any, and
+    // if they reach `height`.
     const gapStart = (confirmedUpTo.get(producer) ?? 0) + 1
     const gapEnd = confirmsFrom - 1
     if (gapEnd >= Math.max(height, gapStart)) withGap.add(producer)

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import { electionTimeout, EngineWorld } from '../log-engine/suite/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
-// A change of voters takes effect α slots after it is chosen, and α is 32 here. So the first α slots are always decided
-// by a quorum of the initial members. A member that joins later starts with an empty disk, which names no members. If
-// it took that empty membership for the voters of the first slots, it could decide them alone.
+// A change of voters takes effect α slots after it is chosen, and α is 32 here. So the first α slots are always
+// decided by a quorum of the initial members. A member that joins later starts with an empty disk, which names no
+// members. If it took that empty membership for the voters of the first slots, it could decide them alone.
 //
 // Method: d becomes a voter in slot 3, and is the only follower to accept slot 4. It is then elected, and isolated.
 // `world.until(condition)` runs until the condition holds, and returns false on timeout.
@@ -24,12 +24,13 @@ test('a newly added member cannot decide alone', () => {
   expect(world.change('a', { type: 'promote', id: 'd' })).toEqual({ index: 3 })
   expect(world.until(() => ['b', 'c'].every((id) => statusOf(id).lastIndex === 3))).toBe(true)
 
-  // Only d accepts slot 4.
+  // Cut the leader's links to b and c, so that only d accepts slot 4. That is no quorum of the initial members.
   world.cut.add('a>b').add('a>c')
   expect(world.propose('a', 42)).toBe(true)
   expect(world.until(() => statusOf('d').membership.voters.includes('d') && statusOf('d').lastIndex >= 4)).toBe(true)
 
-  // d is elected, and is then isolated. It must not decide slot 4.
+  // d is elected, and is isolated before b and c can accept slot 4 from it. With the bug, d would count its own
+  // acceptance as a quorum, and decide that slot within the next few milliseconds.
   world.crash('a')
   world.run(electionTimeout)
   world.fire('d', 'election')

@@ -26,13 +26,15 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
   const vote = (by: string, to: string, type: 'prepare' | 'commit', proposal: typeof proposalOfX): void =>
     tell(world, by, to, signedPhase(keyOf(world, by), type, proposal))
 
-  // a and b vote for x, and c decides it. A replica's own vote reaches it as a message, which must be delivered too.
+  // The faulty replicas are a and b. They vote for x, but tell only c, whose own vote completes the quorum of three.
+  // A replica's own vote reaches it as a message, which must be delivered too.
   tell(world, 'a', 'c', x, proposalOfX)
   vote('b', 'c', 'prepare', proposalOfX)
   world.deliverAll(({ from, to }) => from === 'c' && to === 'c')
   for (const id of ['a', 'b']) vote(id, 'c', 'commit', proposalOfX)
 
-  // Then they start view 1 as if nothing had happened, and d decides y.
+  // Then they start view 1, whose primary is b. Their view-change messages should carry the certificate for x, but are
+  // empty. That of d is empty too, since d never saw x. So sequence number 1 seems free, and d decides y for it.
   const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, newView))
   const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: newView, viewChanges }))
   const proposalOfY = prePrepareOf(world, 'b', newView, sequence, y)
@@ -49,7 +51,13 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
 })
 
 test('twins: two faulty replicas cause conflicting decisions, but one cannot', () => {
-  /** Each side is a group that can communicate. A capital letter is the twin of a faulty replica. */
+  /**
+   * A faulty replica runs as two _twins_, such as a and A. Both follow the protocol and sign with the same key, but
+   * they hear different messages, so together they contradict themselves.
+   *
+   * c and d each propose a request, and messages are delivered only within each of the `sides`. Returns what the honest
+   * replicas decide.
+   */
   const decidedWithFaulty = (liars: string, sides: readonly string[]): readonly string[] => {
     const world = twinsWorld('abcd', liars)
     for (const id of 'cd') proposeAt(world, id, id)
@@ -58,6 +66,7 @@ test('twins: two faulty replicas cause conflicting decisions, but one cannot', (
     return honest.map(({ id, index, command }) => `${id} decided ${command?.origin}'s request at ${index}`).toSorted()
   }
 
+  // With one faulty replica, only the first side has a quorum of three. With two, both sides have one.
   expect(decidedWithFaulty('a', ['abc', 'Ad'])).toEqual(["b decided c's request at 1", "c decided c's request at 1"])
   expect(decidedWithFaulty('ab', ['abc', 'ABd'])).toEqual(["c decided c's request at 1", "d decided d's request at 1"])
 })

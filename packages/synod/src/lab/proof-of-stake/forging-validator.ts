@@ -16,6 +16,10 @@ import { SimulatedValidator } from './simulated-validator.ts'
 // - `take` gets every block, including the validator's own, and returns whether it was added to the tree.
 // - `timeout` gets the timer `slot`, which begins a slot, and the timer `vote`, at which an honest validator votes.
 //
+// Time is divided into slots, each with one leader that may produce a block, and slots are grouped into epochs. A vote
+// names the voter's `head`, and links two checkpoints, its `source` and its `target`. A checkpoint is an epoch and a
+// block's ID (`root`).
+//
 // `state.signed` lists a validator's own votes. A validator loses its stake (is "slashed") if a block includes evidence
 // against it: two conflicting votes (`proofs`), or two blocks for one slot (`equivocations`).
 

@@ -90,6 +90,8 @@ export function notesIn(entry: Uint8Array): Note[] {
   return notes
 }
 
+// The frequent kinds of operations: a command, the writes of a command that only the leader has run, and the time and
+// random seed for an entry's commands.
 const commandKind = encodingOf('command').kind
 const runKind = encodingOf('run').kind
 const inputsKind = encodingOf('inputs').kind

@@ -4,9 +4,12 @@ import { HeadRecords } from '../head-records.ts'
 
 // An _effect_ is an action outside the cluster that a command requests, and each has a numeric ID. A restore from a
 // backup loses the newest effects, whose IDs must not be used again. So each restore begins a new _lineage_, and the
-// first operation that names the lineage makes the IDs jump to 1000 times its time.
+// first `inputs` operation that names the lineage makes the IDs jump to 1000 times its time in milliseconds.
+//
+// A `TextMachine` holds a replicated state. `perform` applies an operation to it, and `run({ effect })` applies a
+// command that requests an effect.
 
-test('effect IDs jump once in each lineage, and the records have the effects on both sides', () => {
+test('effect IDs jump once in each lineage, and the effects from before and after the jump are saved', () => {
   const tester = new TextMachine()
   const enterLineage = (lineage: string, time: number) => tester.perform({ type: 'inputs', time, seed: '', lineage })
   tester.run({ effect: 'pending' })

@@ -49,6 +49,8 @@ export function loadFiles(
     problem ??= dataErrorOf(() => sink.write(piece))
   }
 
+  // Reads one file, which passes its contents to `writePiece`. Then goes on to the next file, or to `conclude` after
+  // the last one or after a problem. The callback gets the file's snapshot ID (position and membership), or an error.
   const readFile = (fileIndex: number): void => {
     const name = names[fileIndex] ?? ''
     readSnapshot(disk, name, checksum, writePiece, (snapshot) => {
@@ -57,6 +59,7 @@ export function loadFiles(
       // A file's name includes the log position of the state that the file leads to.
       if (!leadsTo(name, snapshot)) problem ??= new Malformed(`${name}: its contents do not match its name`)
 
+      // The last file is compared more strictly, because only it is from the same moment as the journal's membership.
       const isLast = fileIndex === names.length - 1
       if (membership !== undefined && isForeignSnapshot(snapshot.membership, membership, isLast))
         return done(new Malformed(`${name} belongs to another cluster: put this member’s own file back`))

@@ -30,8 +30,11 @@ interface Reading {
  * gets the next few chunks of the file. If the snapshot is not here as one intact file, the response is `gone`.
  */
 export class SnapshotServer {
+  /** The member's disk, clock and options, and its way to send messages. */
   private readonly core: SnapshotHost
+  /** Knows which snapshot files this member has. */
   private readonly store: SnapshotStore
+  /** Writes new snapshots. It is asked for one if a peer needs a whole file, or if a file is damaged. */
   private readonly taker: SnapshotTaker
   /** For each peer, the name of the last file that it was sent completely. */
   private readonly lastFileSent = new Map<NodeId, string>()

@@ -9,31 +9,22 @@ import type { Waiting } from './state.ts'
 // only, to get an honest primary replaced. A backup therefore forwards a delayed request to the primary (§4.1 of the
 // PBFT paper), and blames the primary only for the time since then, or since it saw the request ordered.
 //
-// `state.waiting` has one unexecuted request for each member, which is called the request's _origin_. As long as
-// another member's request keeps waiting, a backup takes these steps:
+// `state.waiting` has one unexecuted request for each member, which is called the request's _origin_. While another
+// member's request waits, a backup takes three steps. Each step has its own age, counted in status intervals (the
+// period of the replica's main timer):
 //
-// 1. After a short delay, it forwards the request to the primary, if the link is not busy (`forwardIfDelayed`).
-// 2. After a grace period for slow networks, the request is _late_ (`isLate`). If the primary has not been sent a copy
-//    yet, it now gets one even over a busy link.
-// 3. Once the primary too has had the request for a grace period, the request is _overdue_ (`isOverdue`), and the
-//    view-change timer may start.
+// 1. Once `ageOfOrigin` exceeds a short delay, the backup forwards the request to the primary, if the link is not busy.
+// 2. Once `age` exceeds a grace period for slow networks, the request is _late_. If the primary has not been sent a
+//    copy yet, it now gets one even over a busy link.
+// 3. Once `ageAtPrimary` exceeds the grace period too, the request is _overdue_, and the view-change timer may start.
 //
-// For its own request, a replica's first step is to send the request again to all replicas (`resendOwnIfDelayed`).
+// The first two ages count from the request's arrival, or from the start of the view if that is later. They differ only
+// for our own request, where `ageOfOrigin` includes the time that it was queued behind our earlier ones. `ageAtPrimary`
+// is undefined until the primary is known to have the request, or was sent a copy.
 //
-// All times are counted in status intervals, the period of the replica's main timer. For example, between nearby
-// replicas and with the default options, the steps happen in these intervals:
-//
-//     request                 grace period   1. forwarded   2. late   3. overdue
-//     small                   0              2              2         2
-//     125 kB, idle link       2              2              4         4
-//     125 kB, busy link       2              4              4         6
-//
-// A waiting request has three ages, one for each step:
-// 1. `ageOfOrigin` counts from when the request arrived, or from the start of the view if that is later. For our own
-//    request, it includes the time that the request was queued behind our earlier ones.
-// 2. `age` is the same, but without that time in the queue.
-// 3. `ageAtPrimary` counts from when the primary is known to have the request, or was sent a copy. It is undefined
-//    until then.
+// For example, between nearby replicas and with the default options, a 125 kB request has a grace period of 2. It is
+// forwarded in interval 2, and is late and overdue in interval 4. If the link is busy, it is not forwarded until it is
+// late, in interval 4, and so is overdue only in interval 6.
 
 /**
  * No step is taken for a request that is younger than this. A request may arrive just before an interval ends, so an
@@ -60,6 +51,7 @@ export function forwardDelayedRequests(pbft: PbftContext): void {
     }
     if (primaryHasIt) waiting.ageAtPrimary ??= 0
 
+    // Step 1. Our own request is sent again to all replicas, and not only to the primary.
     if (origin === env.self) resendOwnIfDelayed(pbft, waiting)
     else if (!primaryHasIt) forwardIfDelayed(pbft, waiting)
 

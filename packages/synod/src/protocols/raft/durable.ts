@@ -30,26 +30,8 @@ import { initialState, type RaftState } from './state.ts'
 //   segment 1:  head (log ends at 0),  entries 1-8
 //   segment 2:  head (log ends at 10), entries 9-10, entry 11
 //
-// A record _attaches_ if the log has the entry, by index and term, that the record continues from.
-//
-// A gap sets `state.repair`, which describes the loss. The records after the gap often tell more. Suppose that the log
-// has the entries 1 to 5 when the gap occurs:
-//
-// - If the next record continues from entry 5, it attaches. No entry was lost, and `state.repair` is cleared.
-// - If the next record has the entries 9 and 10, it does not attach. The log stays at entry 5, but the member now knows
-//   that the log had ended at entry 10. Once started, it gets the missing entries from its peers (repair.ts).
-//
-// Three fields of `state.repair` hold such findings. The lost log reached at least the index `through`, and if
-// `bounded`, no further. `hardState` says that the latest term and vote are known. In the second case above:
-//
-//   after reading   through  bounded  hardState
-//   the gap         5        false    false
-//   entries 9-10    10       true     true
-//
-// The member then _notes_ the loss in a `repairing` record, which sets a fourth field, `noted`. From then on, it writes
-// its records without the lost data. For example, its leader sends entry 6 again, and the member appends that to entry
-// 5. At the next startup, this record attaches, but it must not clear the repair: the entries 7 to 10 are still
-// missing. So once `noted` is set, an ordinary record neither clears the repair, nor sets `bounded` or `hardState`.
+// `state.log` holds the entries after the position `state.compacted`. A record _attaches_ if the log has the entry, by
+// index and term, that the record continues from. Every record also has the _hard state_: the term and the vote.
 
 // Applying records to an intact state
 
@@ -89,7 +71,8 @@ export function applyRecord(state: RaftState, record: Durable): void {
 function applyEntries(state: RaftState, { prevIndex, prevTerm, entries }: EntriesRecord): void {
   if (prevIndex < state.compacted.index) {
     // The log was started from a head, and these entries begin before that point. Either they were still queued when
-    // the head was written, or a new leader has truncated the log. So the log starts again, from these entries.
+    // the head was written, or a new leader has truncated the log. So the log starts again, from these entries. In the
+    // example above, if segment 1 is deleted, the head starts the log after 10, and the next record moves that to 8.
     //
     // The head's memberships may all be later than these entries. The membership at `prevIndex` is then unknown. Index
     // 0 marks that, until `adoptSnapshotMembership` takes the membership from the snapshot.
@@ -102,7 +85,10 @@ function applyEntries(state: RaftState, { prevIndex, prevTerm, entries }: Entrie
   append(state, entries)
 }
 
-/** Keeps the entries after the snapshot if the log contains the snapshot's last entry, otherwise none (§7). */
+/**
+ * If the log contains the snapshot's last entry, only the entries up to the record's `through` are dropped. Otherwise
+ * the whole log is discarded (§7).
+ */
 function applySnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (snapshot.index < state.compacted.index) return
@@ -140,6 +126,25 @@ function attaches(state: RaftState, index: Index, term: Term): boolean {
 }
 
 // Replaying a journal at startup
+//
+// A gap sets `state.repair`, which describes what may be lost:
+//
+// - `through`: the log had reached at least this index.
+// - `bounded`: whether it is known to have reached no further.
+// - `hardState`: whether the latest term and vote are known.
+//
+// The next readable record often tells more. Suppose that the log has the entries 1 to 5 when the gap occurs:
+//
+//   after reading         state.repair
+//   the gap               through 5, not bounded, hard state unknown
+//   then entry 6          cleared: the record attaches, so no entry was lost
+//   or entries 9 and 10   through 10, bounded, hard state known. The log stays at entry 5.
+//
+// In the last case, the member starts, and gets the entries 6 to 10 from its peers (repair.ts). It first _notes_ the
+// loss in a `repairing` record, which sets a fourth field, `noted`. Later records are written without the lost data, so
+// they prove nothing about it. For example, the member gets entry 6 again, and restarts. That record attaches, but the
+// entries 7 to 10 are still missing. So once `noted` is set, an ordinary record neither clears the repair, nor sets
+// `bounded` or `hardState`.
 
 /** Applies a record from a journal that may have gaps. */
 export function restore(state: RaftState, written: Durable): void {
@@ -296,7 +301,10 @@ function withKnownLength(repair: Repair, index: Index): Repair {
 
 // Damage that the host reports
 
-/** Called when part of the journal is unreadable. Later records may show what it contained. */
+/**
+ * Called when part of the journal is unreadable. Later records may show what it contained. The fields `term`,
+ * `awaiting` and `told` are for the later exchange with the peers, and start empty. `committed` is unused.
+ */
 export function loseRecords(state: RaftState): void {
   const { repair } = state
   state.repair = {

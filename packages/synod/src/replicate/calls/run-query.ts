@@ -3,9 +3,10 @@ import { isThenable } from '../../machine/index.ts'
 import { rejectionOf, thrownOf } from '../../machine/index.ts'
 import { refusePromise } from './selections.ts'
 
-// Runs the function of one declared query on a state. The caller has already validated the input.
+// A state machine can declare named queries, each with a `Handler` whose `run` reads the state. This file calls that
+// function. The caller has already validated the input.
 
-/** Like `callQuery`, but turns any error into `Rejected`. */
+/** Like `callQuery`, but wraps any error in a `Rejected`, as for a command that throws. */
 export function callQueryOrReject(
   name: string,
   handler: Handler,
@@ -16,6 +17,7 @@ export function callQueryOrReject(
   try {
     return callQuery(name, handler, state, input, context)
   } catch (error) {
+    // `thrownOf` extracts the error's message, code and data. The original error becomes the cause.
     throw rejectionOf(thrownOf(error), error)
   }
 }
@@ -31,6 +33,7 @@ export function callQuery(
   const result = run(state, input, context)
   if (!isThenable(result)) return result
 
+  // This throws a `TypeError`. It also ignores the promise's own failure, which would otherwise end the process.
   return refusePromise(
     result,
     `the query ${name} returned a promise: read synchronously, with \`all()\` or \`get()\` in an ORM`,

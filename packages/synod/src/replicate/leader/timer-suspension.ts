@@ -18,6 +18,7 @@ export function suspendOrResume(parts: SuspensionParts): Operation | undefined {
 
   // `declared` is undefined if the machine has a single `apply` function, which takes any command.
   const declared = handlersOf(code.machine)?.at(machine.version)?.commands
+  // The keys of these maps are the names of the commands that the pending and the waiting timers would run.
   const { pendingCommands, waitingCommands } = machine.system.timers
 
   // Suspend the pending timers whose command is gone.
@@ -39,7 +40,7 @@ function allHaveSameCommands({ member, machine, code }: SuspensionParts): boolea
   const { committedMembership } = member.status
   const differing = membersWithOtherCommands(committedMembership, code, machine.version)
 
-  // A member whose commands differ is ignored only if it is a non-voter and unreachable. Otherwise such a member
-  // could delay the timers forever.
+  // Wait for every member whose commands differ, except for a non-voter that is unreachable. That one may never return,
+  // and would then delay the timers forever.
   return differing.every((id) => !committedMembership.voters.includes(id) && member.isUnreachable(id))
 }

@@ -8,6 +8,10 @@ export class SubscriberWaits {
   private readonly host: Pick<MemberHost, 'now' | 'startTimer'>
   /** One function for each wait in progress, which checks its condition. */
   private readonly checks = new Set<() => void>()
+  /**
+   * Runs all `checks` in a microtask after `alarm.soon()`. They must not run at once, because the member may be
+   * handling an event, and must not be called meanwhile.
+   */
   private readonly alarm: Alarm
 
   constructor(host: SubscriberWaits['host']) {
@@ -29,6 +33,7 @@ export class SubscriberWaits {
     this.recheck()
   }
 
+  /** Waits for `delay` milliseconds, unless the signal is aborted or `end` is called first. */
   async sleep(delay: number, signal: AbortSignal | undefined): Promise<void> {
     let hasRung = false
     const cancel = this.host.startTimer(delay, () => {

@@ -2,6 +2,10 @@ import { expect, test } from 'vitest'
 import { apply, context, open, run, tentatively, type Store } from '../../../test/fixtures/sqlite-store.ts'
 import { sqlite } from '../index.ts'
 
+// Migration tools change a table by rebuilding it: they switch foreign keys off, copy the table, and drop the original.
+// SQLite ignores that pragma inside a transaction, where every migration runs, so Synod emulates it. Otherwise the DROP
+// would run the foreign keys' _actions_, such as ON DELETE CASCADE, on the rows that refer to the table.
+//
 // Goal: a migration can rebuild a table that others refer to, and neither loses rows nor leaves a violation.
 // Method: `run` applies SQL as a command to a storage in memory, and `tentatively` keeps a change unless it throws.
 
@@ -12,8 +16,8 @@ const rebuild = (where = 'true'): string =>
    INSERT INTO copy SELECT * FROM parent WHERE ${where}; DROP TABLE parent; ALTER TABLE copy RENAME TO parent;`
 
 /**
- * Returns a store with the parents 1 and 2 and a child of parent 2, which has not run this migration yet. `action` is the
- * ON DELETE and ON UPDATE action of the child's foreign key.
+ * Returns a store with the parents 1 and 2 and a child of parent 2, which has not run this migration yet. `action` is
+ * the ON DELETE and ON UPDATE action of the child's foreign key.
  */
 function openBefore(migration: string, action = 'CASCADE'): Store {
   const schema = `CREATE TABLE parent (id INTEGER PRIMARY KEY, name, boss REFERENCES parent ON DELETE CASCADE);
@@ -61,6 +65,7 @@ test.each([
 
   expectIntact(store)
 
+  // Parent 1 is the `boss` of parent 2, so this cascades to parent 2, and from there to the child.
   run(store, 'DELETE FROM parent WHERE id = 1')
   expect(run(store, 'SELECT * FROM child')).toEqual([])
 })
@@ -78,7 +83,8 @@ test.each([off + rebuild('id = 1'), 'DROP TABLE parent', `${off} UPDATE child SE
 test.each(['DELETE FROM parent', 'UPDATE parent SET id = id + 5', 'REPLACE INTO parent SELECT * FROM parent'])(
   'an action that is switched off does not run unnoticed: %s',
   (sql) => {
-    // Opening a storage already tries all migrations on an empty database.
+    // The emulation can suppress actions only for DROP TABLE, so it refuses any other statement that would run one
+    // while foreign keys are off. That shows as soon as a storage is opened, which tries all its migrations.
     expect(() => openBefore(off + sql)).toThrow('can be switched off only for DROP TABLE')
     expect(() => openBefore(`${off} PRAGMA foreign_keys = ON; ${sql}`)).not.toThrow()
   },

@@ -19,6 +19,9 @@ import type { Operation } from '../index.ts'
 // Goal: no caller reads or changes a key without permission, even if the request races with a permission change.
 // In `storeWithUsers`, alice may read the keys that start with r, write those with w, and do both with b. `applyAs`
 // applies an operation on behalf of a user, as every member does, and returns 'ok' or the error message.
+//
+// As in etcd, a range excludes its end, and the end '\0' means "all later keys". So `remove('w', 'x')` deletes exactly
+// the keys that start with w, while `remove('w', 'y')` also deletes those that start with x.
 
 test('a put needs write permission, and read permission if it returns the previous value', () => {
   const store = storeWithUsers()
@@ -65,13 +68,16 @@ test('a transaction needs permission for its comparisons and both branches, at a
 
 test('pitfall G8: a permission that is revoked between proposing and applying does not count', () => {
   const store = storeWithUsers()
+  // The operation names its caller, and is built while alice still has the permission.
   const proposed: Operation = { type: 'caller', ...callerOf(store, 'alice'), operation: put('w1') }
   expect(store.apply(proposed)).toMatchObject({ type: 'put' })
 
+  // Root revokes her permission for the keys that start with w. She may not change permissions herself.
   const revocation = change({ type: 'permissionRemove', role: 'alice', key: bytes('w'), rangeEnd: bytes('x') })
   expect(applyAs(store, 'alice', revocation)).toBe(denied)
   expect(applyAs(store, 'root', revocation)).toBe('ok')
 
+  // The very same operation is now denied, because permissions are checked when it is applied.
   expect(store.apply(proposed)).toMatchObject({
     code: codes.permissionDenied,
     message: 'etcdserver: permission denied',
@@ -86,7 +92,8 @@ test('reads follow the same rules, and are allowed when authentication is disabl
   const anonymous = undefined
   const unknownUser = { user: 'nobody', revision: 99 }
 
-  // A read is not applied. The member that serves it calls these functions, which return an error or undefined.
+  // A read is not applied. The member that serves it calls `refuseRequest`, which takes any request, or
+  // `refuseReading`, which takes only a range of keys. Both return an error, or undefined if the read is allowed.
   expect(refuseRequest(store, alice, range('r', 's'))).toBeUndefined()
   expect(refuseReading(store, alice, range('r', '\0'))).toMatchObject({ code: codes.permissionDenied })
   expect(refuseReading(store, anonymous, range('r'))).toMatchObject({ code: codes.invalidArgument })

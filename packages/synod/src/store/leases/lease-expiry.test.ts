@@ -8,6 +8,9 @@ import { present } from '../../core/index.ts'
 //
 // The operation says which leader has proposed it (`term`), and which grant of the lease it means (`grantedAt`).
 // `grantedAt` is not a time, but the value of a counter that grows whenever a lease is granted or ends.
+//
+// `put(store, key, id)` attaches a key to a lease, and `restart` returns a copy of the store that is read from its
+// snapshot. A store begins at revision 1. Each put adds one, and so does the end of a lease that has keys.
 
 const grantedAtOf = (store: Store, id: bigint): number => present(store.leases.get(id), 'the lease exists').grantedAt
 
@@ -19,7 +22,7 @@ test('pitfall G5: an expiration from a deposed leader does not end a live lease'
   const expire = (fields: { grantedAt: number; term: number }): OperationResult =>
     store.apply({ type: 'leaseExpire', id: 1n, ...fields })
 
-  // The leader of term 4 has taken over, so an expiration from term 3 has no effect.
+  // With `leaseLead`, the leader of term 4 takes over the leases. An expiration from term 3 then has no effect.
   store.apply({ type: 'leaseLead', term: 4 })
   expect(expire({ grantedAt: firstGrant, term: 3 })).toEqual({ type: 'leaseExpire', revision: 2, expired: false })
 
@@ -51,7 +54,9 @@ test('a regranted lease keeps its keys, and survives an expiration that was prop
   put(store, 'k', 7n)
   const expire = (target: Store, grantedAt: number): OperationResult =>
     target.apply({ type: 'leaseExpire', id: 7n, grantedAt, term: 0 })
+  // Lease 7 was the store's first grant, and lease 8 its second. No leader has taken over, so the term is still 0.
   const originalGrant = 1
+  // A reader lists the leases as they were when it was opened. Snapshots use one.
   const earlierReader = store.leases.read()
 
   // A regrant gives the lease a new `grantedAt`.

@@ -71,7 +71,8 @@ export class StoreSnapshot implements SnapshotSource {
   /** The revision of the store's last compaction. */
   private readonly compacted: number
   /**
-   * Up to this revision, the changes that the compaction has made obsolete are left out. Later ones are all written.
+   * Up to this revision, _obsolete_ changes are left out. After a compaction at revision 10, reads need only each key's
+   * newest change up to 10, and not even that if it is a deletion. The other changes up to 10 are obsolete.
    */
   private readonly obsoleteOmittedThrough: number
   private readonly isIncrement: boolean
@@ -114,9 +115,9 @@ export class StoreSnapshot implements SnapshotSource {
   constructor(store: Store, after = 0) {
     this.checksum = store.checksum
     this.compacted = store.compacted
-    // A watch may start at the compacted revision, and then needs all its changes, even the obsolete ones. But members
-    // must write equal snapshots, so those are included only if every member still has them
-    // (`sharesCompactedRevision`).
+    // The compacted revision itself is a special case. A watch may start there, and then needs even its obsolete
+    // changes, so they should be kept. But members must write equal snapshots. So they are kept only if every member
+    // still has them, which is what `sharesCompactedRevision` says.
     this.obsoleteOmittedThrough = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     this.isIncrement = after > 0
     this.users = store.users.isUntouched ? undefined : bodyOfUsers(store)
@@ -247,7 +248,10 @@ export class StoreSnapshot implements SnapshotSource {
     return true
   }
 
-  /** Whether the reader's current change is left out of the snapshot, because compaction has made it obsolete. */
+  /**
+   * Whether the reader's current change is left out of the snapshot, because compaction has made it obsolete. The log
+   * stores its changes in pages, and the current one is at `place` in `page`.
+   */
   private isLeftOut({ page, place }: LogReader): boolean {
     const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.obsoleteOmittedThrough
     if (!isReclaimable) return false
@@ -327,6 +331,7 @@ function encodeHeader(store: Store): Uint8Array {
 
   out.u53(store.revision)
   out.u53(store.compacted)
+  // This `clock` is not a time, but the count of lease grants and ends.
   out.u53(store.leases.clock)
   out.u53(store.leases.term)
   if (format >= upgradedFormat) {

@@ -9,7 +9,7 @@ import { failuresIn, LoadedCluster, narrowLinks, type Outcome } from '../../fixt
 // caller. All times are simulated, in milliseconds.
 
 const impatientWrite = { bytes: 20_000, timeout: 2000 }
-/** The number of those writes that a narrow link carries per second. */
+/** The number of those writes that a narrow link carries per second: 4 Mbit/s are 500,000 bytes per second. */
 const linkCapacity = 25
 
 describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
@@ -19,12 +19,14 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     const goodput = loaded.measureGoodput([loaded.leader], { ...impatientWrite, perSecond: 2 * linkCapacity })
 
     expect(goodput).toBeGreaterThan(0.8 * linkCapacity)
+    // The leader has dropped some writes, which shows that it really was overloaded.
     expect(loaded.cluster.present(loaded.leader).counters.proposalsShed).toBeGreaterThan(0)
   })
 })
 
 test('at twice the capacity of slow disks, most of it goes to writes that succeed', () => {
-  // Each sync stores at most two commands, which are batches of writes. So small commands keep the capacity low.
+  // A member batches writes into commands of up to `commandBytes`, here about 20 writes each. A sync takes 400 ms, and
+  // stores at most two commands, so the capacity is low.
   const slow = { syncTime: 400, commandBytes: 10_000 }
   const write = { bytes: 496, timeout: 2000 }
 
@@ -44,6 +46,8 @@ test('at twice the capacity of slow disks, most of it goes to writes that succee
 test('under overload at all members, internal operations stay fast and a large patient write gets through', () => {
   const loaded = new LoadedCluster('raft', narrowLinks)
   const [follower = 'b'] = loaded.cluster.followers()
+
+  // Schedule three internal writes and a large one for the middle of the 16 seconds of overload.
   const internal: Outcome[] = []
   const large: Outcome[] = []
   for (const delay of [7000, 8000, 9000])

@@ -4,8 +4,8 @@ import { matches, type PictureProps } from '../picture.ts'
 
 /**
  * A panel with the arguments of the Raft request that the current step of a lesson (`scene`) highlights. It draws
- * nothing if no such request is in flight at the moment `at`. The step can also highlight one argument, as `field
- * NAME`.
+ * nothing if no such request is in flight at the moment `at` of the recorded run. The step can also highlight one
+ * argument, as `field NAME`. `part('field', name)` then returns the CSS class of the highlight.
  */
 export function MessageFields({ record, at, scene, part }: PictureProps): JSX.Element | null {
   // A step lists what it highlights in `focus`. It selects a message with an entry such as `message from-a to-b`.

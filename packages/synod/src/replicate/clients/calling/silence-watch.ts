@@ -1,12 +1,15 @@
-/** The interval at which a `Link` checks whether its member has sent anything. */
+/** The interval at which a `Link`, a client's connection to one member, checks whether it has received anything. */
 export const tickMs = 250
 /** The interval between two pings while calls are in flight. */
 const busyPingTicks = 2
-/** Keeps an idle connection open through load balancers, so that the client hears of membership changes. */
+/**
+ * The interval between two pings while no call is in flight. These pings keep the connection open through load
+ * balancers, so that the client hears of membership changes.
+ */
 const idlePingTicks = 40
 /** A slow handshake lengthens the tolerated silence by at most this much. */
 const handshakeAllowanceMaxMs = 5000
-/** How long a silent member may keep calls waiting for their responses. */
+/** The extra time that `extend` gives a silent member to respond to its calls in flight. */
 const overdueMs = 60_000
 
 /**
@@ -14,9 +17,12 @@ const overdueMs = 60_000
  *
  * A tick is silent if the member owes a response but has sent nothing. Counting ticks, instead of reading a clock,
  * ensures that a pause of this process is not blamed on the member.
+ *
+ * Once the silence `isTooLong`, the link closes the connection. If calls are in flight, it may first `extend` the
+ * tolerated silence once, in case their responses still arrive.
  */
 export class SilenceWatch {
-  /** Whether the hello or a ping is unanswered. The member then owes a response even if no call is in flight. */
+  /** Whether the handshake or a ping is unanswered. The member then owes a response even if no call is in flight. */
   awaitsResponse = true
   /** Whether the member has already had its one extension. */
   isExtended = false

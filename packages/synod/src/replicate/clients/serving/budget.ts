@@ -26,9 +26,13 @@ const stalledTicksMax = 50
 export class Budget {
   readonly limits: Limits
   // The current use. Each of these four is bounded by the limit of the same name.
+  /** The number of calls in flight. */
   calls = 0
+  /** The total length of those calls' messages. */
   input = 0
+  /** The total length of the messages that are still arriving. */
   partialInput = 0
+  /** The bytes of heap that the calls' inputs take once they are decoded. */
   decodedInput = 0
 
   // The sum of the next two is bounded by `limits.output`.

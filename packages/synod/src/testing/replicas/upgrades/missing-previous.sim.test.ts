@@ -29,12 +29,14 @@ test.each<[string, CounterAtVersion]>([
   ['collections', collectionsCounter],
   ['versioned', versionedCounter],
 ])('a new version of a `%s` machine stops without `previous`, and leaves the state intact', async (_, counterAt) => {
+  // The member starts with the code in `upgradeFrom`.
   const options = { ...oneMember, machine: counterAt(1), upgradeFrom: counterAt(1) }
 
   await simulateReplicas(options, async (replicas) => {
     await replicas.replica().propose(0)
     await closeAll(replicas)
 
+    // Version 2 has no `previous`, so it cannot read what version 1 has written.
     replicas.deploy('a', counterAt(2))
     const reason = await expectedStop(replicas, 'a')
     expect(reason).toMatchObject(incompatibleError(/snapshot or commands of version 1.*`previous`/))
