@@ -6,7 +6,10 @@ import type { Call } from './timeline/timeline.ts'
 /** How many calls of each call site are offered an early fault. */
 const earlyOffersPerCallSite = 3
 
-/** A fault that waits for a client's call. As a `Shot`, it has a type, a moment of the call, and a target. */
+/**
+ * A fault that waits for a client's call. As a `Shot`, it has a type, a moment of the call, and a target. Some faults,
+ * such as a lost response, can hit only a write (`needsWrite`).
+ */
 export interface AimedFault extends Shot {
   /** Identifies the fault within its seed, in the timeline and in the option `onlyFaults`. */
   readonly number: number
@@ -70,6 +73,7 @@ export class FaultAssigner {
 
   /** Gives each early fault in turn a chance to hit a call. Removes and returns the first that does, if any. */
   private takeEarlyFault(isWrite: boolean): AimedFault | undefined {
+    // A fault that needs a write can hit fewer calls than the others, and has twice the chance at each.
     const hitsCall = (fault: AimedFault): boolean => {
       if (!needsWrite(fault)) return chance(fault.random, 0.3)
       return isWrite && chance(fault.random, 0.6)

@@ -19,8 +19,8 @@ import {
 } from '../fixtures/deprecated-names/first-release.ts'
 
 // Programs for the first release (commit 78bc5fe) must still compile and work. These cover its names for the links
-// between members: `estrange` is now `requireHandshake`. A world is a simulated cluster. `world.run(ms, condition)`
-// runs it until the condition holds, and says if it did.
+// between members, such as `estrange`, which is now `requireHandshake`, and some of its names in the simulator. A world
+// is a simulated cluster. `world.run(ms, condition)` runs it until the condition holds, and says if it did.
 
 test('links with only `estrange` are told of a removed member', () => {
   /** Wraps the simulator's links, and records the peers that `estrange` is called for. */
@@ -43,6 +43,7 @@ test('links with only `estrange` are told of a removed member', () => {
     }
   }
 
+  // Build a cluster in which each member uses `OwnLinks`. A contact is a member's encoded metadata.
   const allLinks: OwnLinks[] = []
   const contacts = Object.fromEntries(nodes.map((name) => [name, writeContact({ name })]))
   const membership = { ...voting(nodes), contacts }
@@ -87,6 +88,7 @@ test('a world has `visit`, and its links have `impose` and `lift`', () => {
   const link = world.link('a>b')
   const cut = { cut: true }
 
+  // `impose` starts a fault on the link from a to b, and `lift` ends it.
   link.impose(cut)
   expect(link.isCut).toBe(true)
   link.lift(cut)

@@ -6,8 +6,11 @@ import { Search } from './checking/search.ts'
 import type { Start } from './window-starts.ts'
 
 // Reduces a non-linearizable set of calls by trial: leave out some calls, and search again. If there is still no
-// linearization, those calls do not matter. The _blocked_ call, at whose response the history fails, is always kept. A
-// _start_ is a state from which to search, with the calls that can follow it.
+// linearization, those calls do not matter. The _blocked_ call, at whose response the history fails, is always kept.
+//
+// The calls are the last part of a longer history, which may have left the system in one of several states. A _start_
+// is one such state, with the calls that can follow it. The calls are _refuted_ if they have no linearization from any
+// start. A `Meter` counts the steps, time and memory of all searches, and throws `LimitReached` at a limit.
 
 /**
  * One trial may take this many steps, plus three times as many as the search with all calls took. If it needs more, the
@@ -20,7 +23,10 @@ export type Prepare<Operation, Result> = (
   calls: readonly Call<Operation, Result>[],
 ) => readonly Call<Operation, Result>[]
 
-/** Makes a call optional. If it takes effect, it must still do so within its interval, and with the same result. */
+/**
+ * Makes a call optional: the search may leave out a call whose outcome is unknown. If the call takes effect, it must
+ * still do so within its interval, and with the same result.
+ */
 function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Operation, Result> {
   return { ...call, outcome: 'unknown' }
 }
@@ -103,6 +109,8 @@ class Trials<Operation, Result, State> {
     const { model, meter, prepare } = this
     return this.starts.every(({ state, calls }) => {
       const remaining = calls.flatMap((call) => this.replacements.get(call) ?? [call])
+
+      // `arrange` converts the calls to the search's input. The memory that the search has used is free afterward.
       const bytesBefore = meter.bytes
       const problem = arrange(prepare(remaining), model)
       const found = new Search(problem, model, meter, state).run(steps)
@@ -138,7 +146,7 @@ function isSameCall(a: Call, b: Call): boolean {
 
 /**
  * Removes as many candidates as it can. `tryWithout` tries to remove some, and returns whether it has. This tries whole
- * halves first, since most of a long window is irrelevant.
+ * halves first, since most of the calls are usually irrelevant.
  */
 function minimize<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
   if (candidates.length === 0) return

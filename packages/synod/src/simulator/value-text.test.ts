@@ -6,7 +6,9 @@ import { logText, valueText } from './value-text.ts'
 test.each([
   [{ term: 2, type: 'appendEntries', prevLogIndex: 1, gone: undefined }, 'appendEntries term=2 prevLogIndex=1'],
   [{ ballot: { round: 1, id: 'a' }, votes: ['a', 'b'] }, 'ballot=(round=1 id=a) votes=[a, b]'],
+  // A string is quoted if it could be mistaken for something else.
   [['1', 1, 'true', true, 'a b', '', null], '["1", 1, "true", true, "a b", "", null]'],
+  // A command is shown as the JSON value that it holds, or else by its sequence number.
   [{ type: 'accept', value: jsonCommand('red') }, 'accept value=red'],
   [{ origin: '', sequence: 3, checksum: 3, bytes: new Uint8Array(0) }, 'command#3'],
   [{ signature: Uint8Array.of(1, 255), error: new Error('no space') }, 'signature=0x01ff error="no space"'],

@@ -16,6 +16,7 @@ export interface OldDatabase {
  * database with it. The caller calls `write` for each chunk, `prepare` until that returns false, and then `finish`.
  */
 export function installationSink(incoming: IncomingFile, adjust: Edit, old: OldDatabase): SnapshotSink {
+  /** Set once the copy has been both verified and edited. */
   let isAdjusted = false
   /** Set if the received copy turns out to be damaged. `finish` throws it. */
   let damage: Malformed | undefined
@@ -41,10 +42,13 @@ export function installationSink(incoming: IncomingFile, adjust: Edit, old: OldD
   }
 
   return {
+    // `orFail` converts any error to a failure of this member's storage.
     write: (bytes) => orFail(() => incoming.write(bytes)),
-    // Each of the three calls returns true while its work is unfinished.
+    // Three stages, in order: verify and edit the copy, sync it, and wait for the old database's checkpoint. Each call
+    // returns true while its stage is unfinished, so the next stage begins only after that.
     prepare: () => verifyMore() || incoming.sync() || old.isCheckpointing(),
     finish: () => {
+      // Complete any steps that `prepare` has not run.
       while (verifyMore()) continue
       if (damage !== undefined) throw damage
       orFail(() => {

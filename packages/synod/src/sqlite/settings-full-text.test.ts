@@ -4,8 +4,8 @@ import { context, folder, perform, run, save } from '../../test/fixtures/sqlite-
 import type { Store } from '../../test/fixtures/sqlite-store.ts'
 import type { Database } from './index.ts'
 
-// SQLite caches the options of FTS5 in memory. Goal: an option that is set and then undone has no effect on later
-// statements. Method: compare a connection that may have stale options with one that never saw them.
+// SQLite caches the options of FTS5, its full-text search, in memory. Goal: an option that is set and then undone has
+// no effect on later statements. Method: compare a connection that may have stale options with one that never saw them.
 //
 // A `Store` is one member's database. `run` applies SQL to it as a command, and `perform` applies a function. `save`
 // commits the commands so far to the file. `contentsOf` returns all rows.
@@ -20,8 +20,8 @@ const preferTitles: Work = (db) => db.prepare(`INSERT INTO texts (texts, rank) V
 const storeRanks: Work = (db) => db.prepare(`INSERT INTO ranks SELECT rank FROM texts ('red')`).run()
 
 /**
- * Opens a database whose migration is saved. While a migration is unsaved, SQLite reloads the schema at each rollback,
- * which would also discard the stale options that these tests look for.
+ * Creates a database with the tables of `texts`, and saves it. While a change of the schema is unsaved, SQLite reloads
+ * the schema at each rollback, which would also discard the stale options that these tests look for.
  */
 function openSaved(): Store {
   const store = openWith(texts, folder())
@@ -34,7 +34,7 @@ function preferTitlesAndThrow(db: Database): never {
   throw new Error('undo')
 }
 
-/** Runs commands as a leader does: it records their writes, and undoes them. `replay` applies such a recording. */
+/** In a _speculation_, a leader runs commands, records their writes, and undoes them. `replay` applies a recording. */
 function speculateOn(leader: Store, commands: Work[]): ReturnType<typeof speculate> {
   const randomSeed = 1
   return speculate(leader, /* inFlight */ [], randomSeed, commands)
@@ -47,7 +47,8 @@ test.each<[string, (store: Store) => void]>([
   const leader = openSaved()
   const follower = openSaved()
 
-  // The second time, the statement has been prepared before.
+  // Synod notices a write to the options when SQLite prepares the statement. So do it twice: the write must also be
+  // noticed if the statement has been prepared before.
   setAndUndo(leader)
   setAndUndo(leader)
 

@@ -13,6 +13,7 @@ import { isForOneKey, userOf } from './request-details.ts'
 import { prefixOfEvents, prefixOfRequest } from './sampled-prefix.ts'
 import { Sampler } from './sampler.ts'
 
+/** The parts of the server that sampling uses. `access` identifies a call's user, and `load` has the load tables. */
 type Parts = Needs<'config' | 'access' | 'load'>
 /** `job` catches and logs an exception in sampling, so that it does not fail the request. */
 type Sampling = Parts & { readonly job: SideJob }
@@ -131,6 +132,7 @@ function sampleStreams(rpc: StreamRpc, sampling: Sampling): OnStream {
   return () => observer
 }
 
+/** The client, user, method and key prefix under which the load tables count a call. */
 function sourceOf({ access }: Parts, call: Unary | Streaming, prefix: string | undefined): Source {
   return { peer: call.peer, user: userOf(access, call), method: methodOf(call), prefix }
 }

@@ -47,6 +47,7 @@ export const realIoDetector: AsyncHook = createHook({
     // These three are frequent, and never wait for anything real.
     if (type === 'PROMISE' || type === 'SimulatedTimer' || type === 'TickObject') return
 
+    // The simulated process whose code is running. There is none in the test runner's own code.
     const process = running.getStore()
     if (process === undefined) return
 

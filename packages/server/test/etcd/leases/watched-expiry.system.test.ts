@@ -7,7 +7,8 @@ import { noLeader } from '../../fixtures/one-node.ts'
 // its term with a `leaseLead` entry.
 //
 // Method: one backup (follower) whose leader does nothing. `runUntil` advances a fake clock in milliseconds, and ticks
-// the lessor every 500. So a lease of 5 seconds expires at 6000.
+// the lessor every 500. So a lease of 5 seconds expires at 6000. `propose` only submits an operation, and `runUntil(0)`
+// lets it be applied without advancing the clock. `grant` does both for one lease.
 
 test('a lease that the leader does not expire is expired by another member', async () => {
   const node = startWatchingNode()
@@ -59,7 +60,7 @@ test('a long lease costs an idle cluster few writes, and expires on time', async
 
   await node.runUntil(120_500)
   expect(node.leaseCount()).toBe(1)
-  // An idle member makes empty writes, to check that the cluster still has a quorum.
+  // An idle member makes empty writes, to check that the cluster still has a quorum. The log's index counts them.
   expect(node.replica.index).toBeLessThan(20)
 
   await node.runUntil(121_000)

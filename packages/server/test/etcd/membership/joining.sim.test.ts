@@ -5,7 +5,9 @@ import { simulateMembers } from '../../fixtures/simulated-cluster.ts'
 
 // Goal: an added member becomes a voter, and is reported as one, at the right time. Method: simulated members, numbered
 // from 1. `cluster.ask(n, method, request)` calls member n. `cluster.plan()` reserves a name and ports for a new
-// member, and `cluster.join` starts it.
+// member, and `cluster.join` starts it. `cluster.until` retries until a condition holds.
+//
+// Even a member that is added as a voter begins as a learner, and is promoted automatically once it has caught up.
 
 describe('an added member', () => {
   test('as a learner stays one until it is promoted', () =>
@@ -46,11 +48,12 @@ describe('an added member', () => {
       expect(JSON.stringify(members)).not.toContain('isLearner')
     }))
 
-  test('is acknowledged on commit to a client that asks for that, while others wait until it votes', () =>
+  test('is acknowledged on commit to a client that asks for that, even with `strictAdd`', () =>
     simulateMembers(1, { strictAdd: true }, async (cluster) => {
       const { client } = cluster.member(1)
 
-      // The new member never starts, so only this metadata makes the call return.
+      // The new member never starts, so it never votes. The call returns only because its gRPC metadata asks for a
+      // response as soon as the addition is committed (`decided`).
       const added = await client.call('Cluster/MemberAdd', { peerURLs: [unusedUrl] }, { 'synod-answer': 'decided' })
 
       expect(added).toMatchObject({ member: { peerURLs: [unusedUrl] } })
@@ -70,6 +73,8 @@ test('a member that starts alone is not a learner, although it does not know yet
     await cluster.join(second)
     await cluster.until(async () => isVoter(cluster, second))
 
+    // Restart only the second member. Its promotion is in its log, but without its peer it may not learn that this
+    // entry is committed. It must report itself as a voter anyway.
     await Promise.all([cluster.member(1).stop(), second.stop()])
     await second.start()
 

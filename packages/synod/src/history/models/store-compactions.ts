@@ -32,9 +32,14 @@ export function withoutIrrelevantCompactions(calls: readonly StoreCall[]): reado
 /**
  * Whether `compaction` accounts for the `compacted` error of `failedCall`.
  *
- * A failed compaction or read names its revision, which can be compared. A failed transaction does not show which
- * revision it tried to read. For a transaction, the answer is therefore the one that keeps the most calls: yes for an
- * unknown compaction, so that it stays, and no for a completed one, so that the error counts as unexplained.
+ * A failed compaction or read names its revision, which can be compared. After a compaction at revision 5, another
+ * compaction fails at 5 or below, and a read fails at 4 or below.
+ *
+ * A failed transaction does not show which revision it tried to read. Keeping a compaction is always safe, so the
+ * answer is then the one that keeps the most:
+ *
+ * - No for a completed compaction. The error then counts as unexplained.
+ * - Yes for an unknown compaction. It then stays in the history, as a possible cause of that error.
  */
 function mayExplain(compaction: StoreCall, failedCall: StoreCall): boolean {
   const { operation } = failedCall

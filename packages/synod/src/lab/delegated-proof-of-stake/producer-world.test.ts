@@ -17,6 +17,7 @@ test('pitfall N20: a block is sent only after its confirmed heights are durable'
   const world = new ProducerWorld(four, { disks: 'by hand' })
   const blocksInFlight = (): number => world.underWay.filter(({ message }) => message.type === 'blocks').length
 
+  // Slot 1 begins, and b's timer `turn` makes it produce a block.
   world.now += slotMs
   world.fire('b', 'turn')
   expect(world.node('b').state.produced.height).toBe(1)
@@ -47,6 +48,7 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
     for (let each = block.confirmsFrom; each <= height; each++) confirmed.push(each)
   }
 
+  // No height occurs twice, and the chain has kept growing.
   expect(confirmed).toEqual([...new Set(confirmed)])
   expect(state.decided.length).toBeGreaterThan(16)
 })
@@ -75,7 +77,8 @@ test('a producer that has no record of its own blocks signs valid ones, and can 
   const world = new ProducerWorld(four)
   world.pass(6)
 
-  // Its peers return the blocks after a disk was replaced, but not the records of having produced them.
+  // Imitate a replaced disk: a has got its block of slot 4 back from its peers, but not its record of having produced
+  // it. If a relied on that record alone, its next block would confirm the same heights again, and be invalid.
   const { state } = world.node('a')
   state.produced = { ...state.produced, height: 0 }
   // Slot 8 is a's turn. All nodes accept its block.
@@ -90,7 +93,9 @@ test('a producer that has no record of its own blocks signs valid ones, and can 
 test('an invalid block that a producer has recorded stays out of the tree after a restart', () => {
   const world = new ProducerWorld(four)
   world.pass(7)
-  // A stored block of a's own that confirms from height 1 again, which is invalid.
+
+  // A producer records its block before it validates it. Put such a record for slot 8 on a's disk. The block is
+  // invalid, because it confirms from height 1, and a's block of slot 4 has already confirmed those heights.
   const { state, chain } = world.node('a')
   const empty = { payments: [], choices: [], equivocations: [] }
   const content = { parent: chain.head, producer: 'a', slot: 8, confirmsFrom: 1, ...empty }

@@ -6,6 +6,9 @@ import { dolevStrongSubject } from '../dolev-strong/dolev-strong-subject.ts'
 // Goal: with timer-driven rounds, honest nodes agree as long as messages arrive in time. Otherwise they may disagree
 // even without a faulty node (pitfall J12). Method: random simulator runs, and then runs whose delay bound is too
 // small.
+//
+// A _subject_ is a protocol as the simulator tests it, and a _plan_ describes one run, with its faults and settings. In
+// the settings, `faults` is the number of faulty nodes to tolerate, and `liars` lists those that really are Byzantine.
 
 /** Runs 20 seeds, expects no violation in any of them, and returns the coverage goals that they reach. */
 function runSeedsWithoutViolation<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
@@ -74,11 +77,13 @@ test('exceeding the delay bound violates agreement without any traitor', () => {
 })
 
 test('a node that crashes after its decision reports it again', () => {
+  // Near the end of the run of 5000 ms, b is down for 100 ms.
   const crash = { type: 'crash', node: 'b', at: 4500, for: 100 } as const
 
   const { violation, checks } = simulate(dolevStrongSubject, { ...faultlessPlan(), faults: [crash] })
 
   expect(violation).toBe(undefined)
+  // True means that the run has exercised this check.
   expect(checks?.get('a decision is reported again after a restart')).toBe(true)
 })
 

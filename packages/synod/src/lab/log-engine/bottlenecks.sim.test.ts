@@ -6,6 +6,7 @@ import { raftSubject } from '../raft/index.ts'
 // Goal: a plan's bottlenecks (a slow link, disk or state machine) take effect, and can be shrunk like faults. Method:
 // runs of two Raft members without faults, in which every other delay is one millisecond.
 
+/** The plan of a run without faults. `segmentBytes` is the size of a journal file, here well above the largest put. */
 const quiet: Plan = {
   ...drawPlan(raftSubject, 1, { nodes: 2, duration: 6000, without: 'all' }),
   settings: { member: { segmentBytes: 1024 * 1024 } },
@@ -36,7 +37,10 @@ test('latency, bandwidth and sync time each delay a write', () => {
   expect(isQuick({ type: 'sync', node: 'b', time: 100 })).toBe(false)
 })
 
-/** Raft, with a planted check that fails as soon as b pauses between two batches of a backlog. */
+/**
+ * Raft, with a planted check, so that there is a failure to shrink. A member that has been applying entries for a while
+ * _yields_: it pauses before the next entry, to let the event loop run. The check fails as soon as b does that.
+ */
 const failsOnBacklog: typeof raftSubject = {
   ...raftSubject,
   // `play` creates the run, so this adds the polling to each run.
@@ -53,6 +57,7 @@ const failsOnBacklog: typeof raftSubject = {
 }
 
 test('a slow state machine yields with a backlog, and shrinking keeps only that bottleneck', () => {
+  // Each step of b's state machine takes about 50 ms.
   const slow = { type: 'apply', node: 'b', time: 50 } as const
   // After its restart, b has all entries to apply at once.
   const faults = [{ type: 'crash', node: 'b', at: 2000, for: 100 }] as const

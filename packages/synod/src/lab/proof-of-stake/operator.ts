@@ -10,8 +10,9 @@ type Stage = RunContext<Participant<SimulatedValidator, Message, Durable>>
 const fallbackEvery = 8
 
 /**
- * Simulates the human operator of a proof-of-stake network, who helps nodes that have been away for long. Such a node
- * goes through two phases before it takes part again:
+ * Simulates the human operator of a proof-of-stake network, who helps nodes that have been away for long. A
+ * _checkpoint_ is an epoch and the ID (`root`) of its boundary block. A returning node goes through two phases before
+ * it takes part again:
  *
  * 1. It waits for the operator to give it a checkpoint to trust (`state.awaitsCheckpoint`).
  * 2. It treats that checkpoint as finalized, and waits for the checkpoint's block to arrive from its peers. Until the
@@ -36,6 +37,7 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
     const latest = checkpoints.toSorted((a, b) => a.epoch - b.epoch).at(-1)
 
     for (const { id, member, state } of members) {
+      // A node that awaits its block is in phase 2.
       const awaitsBlock = !hasFinalizedBlock(state)
       const isWaiting = state.awaitsCheckpoint || awaitsBlock
       if (!isWaiting) continue
@@ -51,6 +53,7 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
 
       const makesTypingError = !awaitsBlock && round % 2 === 1
       const typed = makesTypingError ? mistyped(intended) : intended
+      // `act` makes this an event on the simulated node, and `call` lets the node handle the protocol's outputs.
       world.act(id, () => member.call(() => void member.protocol.trust(typed)))
     }
 
@@ -60,6 +63,7 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
   world.schedule.after(every, makeRound)
 }
 
+/** Whether the block of the node's finalized checkpoint is among the blocks that it has received. */
 function hasFinalizedBlock({ finalized, tree }: ProofOfStakeState): boolean {
   return finalized.root in tree.entries
 }

@@ -1,5 +1,6 @@
 // Selfish mining for a simulated miner: it keeps its new blocks secret, and publishes them only when the public chain
-// comes close, which wastes the other miners' work. `applied` is the miner's own chain, including the secret blocks.
+// comes close, which wastes the other miners' work. `applied` is the miner's own chain, including the secret blocks,
+// and its length is the chain's height. `tree.entries` has every block that the miner knows, on any branch, by its ID.
 
 import type { BlockId } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
@@ -39,20 +40,20 @@ export function publicHeight(state: SelfishState, self: NodeId): number {
  */
 export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolean): readonly Block[] {
   const withheld = withheldBlocks(state, self)
-  const publicTip = publicHeight(state, self)
+  const publicTipHeight = publicHeight(state, self)
 
   if (isOwn) {
-    // If the tip of the public chain is contested, two branches of equal height are racing: the one that the miner has
-    // just extended, and a rival. The new block decides that race, so it is published at once.
-    const ownTip = withheld[0]?.parent
+    // Suppose that the new block is the only secret one, and that its parent has a rival of the same height. Then two
+    // public branches were racing. The new block decides that race, so it is published at once.
+    const ownPublicTipId = withheld[0]?.parent
     const hasRival = Object.values(state.tree.entries).some(
-      ({ height, block }) => height === publicTip && block.id !== ownTip,
+      ({ height, block }) => height === publicTipHeight && block.id !== ownPublicTipId,
     )
     return hasRival && withheld.length === 1 ? withheld : []
   }
 
   const ownHeight = state.applied.length
-  const lead = ownHeight - publicTip
+  const lead = ownHeight - publicTipHeight
 
   // If the others have come within one block, this is the last chance to win with the withheld blocks.
   if (lead <= 1) return withheld

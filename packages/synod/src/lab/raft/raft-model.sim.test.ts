@@ -26,8 +26,9 @@ type Env = RaftEnvironment & AsksReads
 type Model = System<Raft, Env, EnginePast>
 
 /**
- * The bounds from which each test starts. The numbers limit how often something may happen in a run. With `lateDisk`,
- * a sync is an event of its own, which the search can delay.
+ * The bounds from which each test starts. The numbers limit how often something may happen in a run: `elections` counts
+ * the election timeouts of all servers, and `rounds` each leader's rounds of heartbeats. With `lateDisk`, which some
+ * tests set, a sync is an event of its own, which the search can delay.
  */
 const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
 
@@ -54,6 +55,7 @@ describe('an exhaustive search', () => {
     // This searches twice, with and without the messages that can no longer have an effect, and compares the results.
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
 
+    // The findings also list the coverage goals that were reached. These two show that the bounds are not too tight.
     expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'an entry is decided']),
     )
@@ -68,6 +70,7 @@ const prefixWithDelayedSyncs = 5
 const prefixWithFiveServers = 6
 
 test.each(prefixes)('each predefined prefix can be replayed, and violates no property: $what', ({ begin }) => {
+  // These bounds are wide enough for every prefix, so the search is limited by its number of states instead.
   const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: removeFirstServer, snapshots: 2 }
   const servers = begin === prefixWithFiveServers ? 5 : 3
   const lateDisk = begin === prefixWithDelayedSyncs
@@ -91,6 +94,7 @@ test('entries committed before a removal are checked against the previous member
 test('symmetry reduction gives the same findings with fewer states', () => {
   const bounds = { elections: 2, crashes: 1 }
 
+  // `symmetric` merges the states that differ only in the servers' names. Three names have six permutations.
   const all = explore(modelOf(bounds))
   const reduced = explore(modelOf({ ...bounds, symmetric: true }))
 

@@ -11,6 +11,9 @@ import { anyChangedWithoutQuorum, anyElectedWithoutQuorum, termAt, type GlobalSt
 //
 // A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least one,
 // which shows that the bounds are wide enough to be interesting.
+//
+// A global state (or _situation_) has each server's `state` in memory, and the `durable` state on its disk. It also has
+// a `history`, with facts about the path that led to it, such as the leader of each term.
 
 type RaftInvariant = (typeof raftInvariants)[number]
 
@@ -29,6 +32,8 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'always', name: 'election safety, state machine safety', brokenHistory: violationOf('safety') },
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants.filter(({ name }) => stateInvariants.has(name)).map(asProperty),
+  // These two are about disks, which a search may damage. `onEitherDisk` reports a violation only if it also occurs
+  // with the damaged disk's earlier contents.
   onEitherDisk({ name: 'elected by a quorum', broken: anyElectedWithoutQuorum }),
   onEitherDisk({ name: 'durable membership', broken: anyChangedWithoutQuorum }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
@@ -43,12 +48,12 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
 function asProperty(invariant: RaftInvariant): SystemProperty<RaftState, Message, EnginePast> {
   if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
 
-  // "Durable quorum" demands that a quorum has each committed entry on disk. Damage to a disk would violate it through
-  // no fault of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before.
+  // "Durable quorum" demands that a quorum has each committed entry on disk. It needs two allowances: for a membership
+  // change in progress, and for a damaged disk, which would violate it through no fault of Raft.
   return onEitherDisk(inOneSituation(byEitherMembership(invariant), followersFirst))
 }
 
-/** The coverage goal of Figure 8 (d), which shows why counting the replicas of an earlier term's entry is unsafe. */
+/** The state in Figure 8 (d) of the Raft paper: an earlier term's entry can be lost although a majority has it. */
 export const majorityOverruled: SystemProperty<RaftState, Message, EnginePast> = {
   kind: 'sometimes',
   name: 'a new leader lacks an entry that a majority has stored (Figure 8)',
@@ -85,6 +90,7 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   return {
     name,
     watch: () => {
+      // Two instances of the invariant: one sees each node as it is, and one without its uncommitted memberships.
       const byNewest = watch()
       const byCommitted = watch()
 

@@ -3,7 +3,11 @@ import { simpleMembership, type EngineStatus } from '../../core/index.ts'
 import { Replay } from './replay.ts'
 
 // After a start, `Replay` says when the state machine is back where it was. `advance(status, index)` reports that the
-// entries up to `index` are applied. `whenSettled` calls back once all is applied that can be without the peers.
+// entries up to `index` are applied. The member serves local reads only once the replay `isComplete`. `hasRestoredData`
+// also requires that there was something to replay. `whenSettled` calls back once the member has applied everything
+// that it can apply without its peers.
+//
+// In the engine's status, `decided` is the commit index, and `remembersDecided` says that the journal stores it.
 
 /** Returns a replay after the start of a member with ten entries, of which eight are known to be committed. */
 function startedReplay(overrides: Partial<EngineStatus>): { replay: Replay; status: EngineStatus } {
@@ -31,6 +35,8 @@ test('the replay is complete at the recorded commit index', () => {
   expect(settled).toHaveBeenCalledOnce()
 })
 
+// Without a stored commit index, any entry may have been applied before the restart. A cluster's only voter is about to
+// commit its whole log. So both must reach index 10 instead of 8.
 test.each<[string, Partial<EngineStatus>]>([
   ['a journal without a commit index', { remembersDecided: false }],
   ['the only voter', { membership: simpleMembership(['a']) }],
@@ -50,6 +56,7 @@ test('a member that has lost records serves no local reads until it is repaired'
   replay.advance(status, 10)
   expect(replay.isComplete).toBe(false)
 
+  // The repair has fetched ten more entries from the peers.
   replay.advance({ ...status, repairing: false, lastIndex: 20 }, 20)
   expect(replay.isComplete).toBe(true)
 })

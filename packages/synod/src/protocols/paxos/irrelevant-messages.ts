@@ -9,16 +9,18 @@ import type { PaxosState, Votes } from './state.ts'
 export function isIrrelevant(message: Message, from: NodeId, state: PaxosState): boolean {
   switch (message.type) {
     case 'promise': {
+      // The proposer needs promises only until a quorum of them has let it pick the value for its ballot.
       const hasPickedValue = state.attempt?.value !== undefined
       return isOver(message.ballot, state) || hasPickedValue || isPromiseCounted(from, state)
     }
     case 'refused':
       return isOver(message.ballot, state)
     case 'accepted':
+      // A learner counts acceptances (votes) until it knows the chosen value. `state.votes` groups them by ballot.
       return state.chosen !== undefined || state.votes.some((votes) => hasVoteAtLeast(message, from, votes))
     case 'chosen':
       return state.chosen !== undefined
-    // A request may always have an effect or get a response.
+    // A request may always have an effect or get a response. A `wish` asks the receiver to propose a value.
     case 'wish':
     case 'prepare':
     case 'accept':

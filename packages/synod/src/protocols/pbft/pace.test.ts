@@ -12,7 +12,8 @@ import { signedPrePrepare } from '../../../test/fixtures/pbft/pbft-steps.ts'
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
-// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers. `propose(world, member, text)`
+// makes a member send a request. `requestOf(world, member, text, number)` only signs one, with the member's own number.
 
 /** Decides requests one after another, each after a wait of `intervals` status intervals. */
 function decide(world: PbftWorld, { requests, intervals }: { requests: number; intervals: number }): void {
@@ -58,8 +59,9 @@ test('a faulty member that keeps replacing its request at the backups does not m
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']
 
-  // In each interval, d sends the backups, but not the primary, a request with a higher sequence number. In every tenth
-  // interval, b makes an honest request.
+  // In each interval, d sends the backups, but not the primary, a request that replaces its previous one. None waits
+  // long enough for a backup to forward it, so the primary must not be blamed for the wait. In every tenth interval, b
+  // makes an honest request, so that there are enough decisions for the backups to judge the primary.
   for (let interval = 1; interval <= 100; interval++) {
     for (const id of ['b', 'c']) tell(world, 'd', id, requestOf(world, 'd', 'again', interval))
     if (interval % 10 === 0) propose(world, 'b', 'honest')
@@ -76,7 +78,8 @@ test('backups time an ignored request even while the primary keeps ordering its 
   const primaryRequest = (sequence: number): ReturnType<typeof requestOf> => requestOf(world, 'a', 'own', sequence)
   for (const id of backups) tell(world, 'a', id, primaryRequest(1))
 
-  // In each status interval, the faulty primary orders one request of its own, and sends the next.
+  // In each status interval, the faulty primary orders one request of its own, and sends the next. A backup times only
+  // the oldest waiting request. If each of a's requests took over the age of the one before, b's would never be timed.
   for (let sequence = 1; sequence <= 6; sequence++) {
     if (sequence === 3) propose(world, 'b', 'ignored')
     const prePrepare = signedPrePrepare(world, { by: 'a', view: 0, sequence }, primaryRequest(sequence))

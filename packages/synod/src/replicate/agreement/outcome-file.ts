@@ -7,7 +7,8 @@ export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly
 
 /**
  * Remembers which commands this member has applied and which it has rejected, for as long as a restart may replay them.
- * `OutcomeGuard` owns it, and identifies a command by its number in the order of application.
+ * `OutcomeGuard` owns it, and identifies a command by its number in the order of application. A command is _rejected_
+ * if the user's code has thrown an error for it, which is kept as a `Thrown`.
  *
  * The file covers one range of commands without gaps, and lists only the rejected ones. All others in the range were
  * applied. A write usually begins at the last record, the _progress record_, and replaces it. Here, the commands 11 to
@@ -41,6 +42,7 @@ export class OutcomeFile {
   private diskId: string | undefined
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
+  /** Encodes the records of one write into its buffer, `out.control`. */
   private readonly out = new Writer(256)
   private readonly sync: BackgroundSync
 
@@ -66,16 +68,19 @@ export class OutcomeFile {
   /** Reads the file, if there is one. `done` gets the reason why the member cannot start, if any. */
   load(done: (failure: Halt | undefined) => void): void {
     const { disk } = this.ports
-    const loaded = (bytes: Uint8Array | DiskError): void => {
-      if (!(bytes instanceof DiskError)) return done(this.parse(bytes))
+    const finishLoading = (result: Uint8Array | DiskError): void => {
+      if (!(result instanceof DiskError)) return done(this.parse(result))
 
       // The member can start without this file, or with a damaged one. Any other error is a failure of the disk.
-      if (bytes.code === 'unreadable') this.warnOfDamage(bytes)
-      const canStart = bytes.code === 'not-found' || bytes.code === 'unreadable'
-      done(canStart ? undefined : diskFailure(bytes))
+      if (result.code === 'unreadable') this.warnOfDamage(result)
+      const canStart = result.code === 'not-found' || result.code === 'unreadable'
+      done(canStart ? undefined : diskFailure(result))
     }
 
-    disk.size(fileName, (size) => (size instanceof DiskError ? loaded(size) : disk.read(fileName, 0, size, loaded)))
+    // Get the size, and then read that many bytes. `finishLoading` receives the bytes, or the error of either step.
+    disk.size(fileName, (size) =>
+      size instanceof DiskError ? finishLoading(size) : disk.read(fileName, 0, size, finishLoading),
+    )
   }
 
   /** Loads the records up to any damage, which only causes a warning. Returns a `Halt` for an unsupported version. */
@@ -92,16 +97,19 @@ export class OutcomeFile {
   /** Takes over the fields of one record. Records have no tag, so their types are told apart by their fields. */
   private restore(record: FileRecord): void {
     if ('disk' in record) {
+      // The head.
       this.diskId = record.disk
       this.after = record.after
       this.through = record.after
       this.code = record.code
     } else if ('command' in record) {
+      // A rejected command.
       const { command, ...error } = record
       this.rejected.set(command, { type: 'thrown', ...error })
       // This counts only if the progress record is lost.
       this.through = record.command
     } else {
+      // The progress record.
       this.through = record.through
       this.overruled = record.overruled
       this.overruledAt = record.overruledAt
@@ -190,11 +198,13 @@ export class OutcomeFile {
     if (this.isWritten || this.hasFailed) return
 
     const { out, appendPoint, after, through, overruled, overruledAt } = this
+    // Each record's checksum continues that of the records before it.
     let checksum = appendPoint?.checksum ?? 0
     const add = (record: FileRecord): void => {
       checksum = writeRecord(out, record, checksum, this.ports)
     }
 
+    // Without an append point, write the head and all rejections. With one, write only the new rejections.
     out.reset()
     if (appendPoint === undefined) {
       writeFileHeader(out)

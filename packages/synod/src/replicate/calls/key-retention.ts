@@ -36,8 +36,10 @@ export class KeyRetention {
     this.alarm = parts.member.alarm(() => this.proposeIfDue())
   }
 
+  /** From now on, checks after each relevant event whether the retention must change. */
   start(): void {
     const { state, signals } = this.parts
+    // The member must not be called while it handles an event, so the alarm runs `proposeIfDue` just afterward.
     const check = (): void => {
       if (this.retentionToPropose() !== undefined) this.alarm.soon()
     }
@@ -48,7 +50,8 @@ export class KeyRetention {
   private retentionToPropose(): number | undefined {
     const { machine, member, state } = this.parts
     const { keys } = machine.system
-    // A cluster without keys needs no retention, and one that is not fully upgraded cannot share one.
+    // A cluster without keys needs no retention. The rule `sharedKeyRetention` is off until all members run a release
+    // that supports it. A replica that is not serving, for example because it is catching up, proposes nothing.
     if (keys.size === 0 || !machine.rules.sharedKeyRetention || state.name !== 'serving') return undefined
 
     const membership = member.status.committedMembership
@@ -87,6 +90,7 @@ export class KeyRetention {
       if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })
     }
 
+    // If the change is still needed, this attempt has had no effect. Wait before the next one.
     if (this.retentionToPropose() !== undefined) this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false
     this.alarm.soon()

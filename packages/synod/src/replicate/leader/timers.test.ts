@@ -55,6 +55,7 @@ async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => 
     },
   } as unknown as LocalMember
 
+  // Assemble the real `Timers` and the parts that it needs, around the fake member.
   const host = { now: time.now, wallClock: () => wallClock(time.now()), random: () => 0 }
   const parts = { member, machine, code: new MachineCode(definition), signals, log: silent }
   const state = new ReplicaState()
@@ -62,6 +63,7 @@ async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => 
   const execution = { current: new OnEveryMember({ ...parts, clock }) }
   new Timers({ ...parts, state, clock, execution, events: { report() {} } }).start()
 
+  // `value` is the timer's encoded command, and `unchecked` lists the attempts to run it.
   machine.system.timers.schedule({ name: 't', time: dueAt, value: '0', unchecked: '' })
 
   state.enter(stateName)
@@ -89,6 +91,7 @@ test('a timer fires at once if it becomes due between two readings of the clock'
   expect(written).toEqual(['clock 0', 'fire 0.1'])
 })
 
+// In these states, a replica waits for an upgrade, or its data is not confirmed by a majority.
 test.each<StateName>(['awaitingUpgrade', 'comparing', 'disputed'])('timers wait in the state %s', async (state) => {
   expect(await writtenWhile(state, { dueAt: 15 * minute })).toEqual([])
 })

@@ -4,12 +4,15 @@ import type { Probes } from './probes.ts'
 
 /** On the bulk channel, a probe follows whenever this many bytes were sent. */
 const backlogProbeBytes = 64 * 1024
-/** If the peer is distant, it also follows when this many milliseconds have passed since the last one. */
+/** If the peer is not on the local network, a probe also follows when the last one is this many milliseconds old. */
 const backlogProbeMs = 50
 
 /**
  * Decides when an outgoing connection sends a _probe_: an empty frame, which the peer acknowledges at once instead of
- * at its next tick. A _tick_ is one period of the transport's timer. Probes have three uses:
+ * at its next tick. A _tick_ is one period of the transport's timer.
+ *
+ * A member has one connection to each peer for each _channel_: `urgent` for votes and heartbeats, `bulk` for log
+ * entries, and `snapshot`. Probes have three uses:
  *
  * - _Idle_ probes show both sides that a connection without traffic still works.
  * - _Round-trip_ probes are timed on the urgent channel, where they wait behind no log entries.
@@ -38,7 +41,10 @@ export class ProbeSchedule {
     return true
   }
 
-  /** Counts a tick. Returns true if a round-trip probe must be sent now. */
+  /**
+   * Counts a tick. Returns true if a round-trip probe must be sent now: every `probeTicks` ticks, or in every tick
+   * while `probes`, which times this connection's probes, has too few measurements.
+   */
   tickForRoundTripProbe(probes: Probes): boolean {
     if (this.channel !== 'urgent') return false
 
@@ -51,8 +57,8 @@ export class ProbeSchedule {
   }
 
   /** Whether a backlog probe must follow bulk data that ends at the offset `end` of the connection's byte stream. */
-  isBacklogProbeDue({ last }: Probes, end: number, isPeerDistant: boolean): boolean {
-    if (end - last.end >= backlogProbeBytes) return true
-    return isPeerDistant && performance.now() - last.at >= backlogProbeMs
+  isBacklogProbeDue({ last: lastProbe }: Probes, end: number, isPeerDistant: boolean): boolean {
+    if (end - lastProbe.end >= backlogProbeBytes) return true
+    return isPeerDistant && performance.now() - lastProbe.at >= backlogProbeMs
   }
 }

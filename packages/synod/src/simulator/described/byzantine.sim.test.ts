@@ -11,6 +11,7 @@ import { describeProtocol, simulate } from '../index.ts'
 
 // Checks how the simulator treats a Byzantine node: it gets its inputs and its own signing key, but no check applies to
 // it. The protocol is an echo broadcast among four nodes. In each plan, a client tells node a to broadcast 1000.
+// `planWithAttacks({ b: 'silent' })` makes b Byzantine with the attack `silent`, and leaves the other nodes honest.
 
 /** A safe quorum among four nodes. */
 const quorum = 3
@@ -31,7 +32,8 @@ test('a Byzantine node may fail its own assertions, but an honest node may not',
   expect(withHonestA.violation?.message).toContain('nobody broadcasts')
 })
 
-// The name of an input method must not collide with a private member of the class that wraps a Byzantine node.
+// An input is a method of the protocol that clients call, such as `broadcast`. The simulator wraps a Byzantine node in
+// a class of its own. An input must reach the protocol even if its name is one that such a wrapper might use itself.
 test.each(['run', 'remember', 'first'])('a Byzantine node accepts an input method called %s', (method) => {
   const calls: number[] = []
   const subject = describeProtocol({

@@ -4,6 +4,10 @@ import { isSameData, LogTracker, type Entry } from './log-tracker.ts'
 import type { ParticipantNode } from './participant-node.ts'
 import { valueText } from '../value-text.ts'
 
+// The checks run after every event, so they use a `LogTracker` to skip the entries that they have seen before.
+// `logs.update(key, log, length?)` compares the first `length` entries with those last given for that key. It returns
+// how many entries at the start are `unchanged`, and the first old entry that was `removed` or replaced, if any.
+
 /** The part of a Raft node's state that `raftInvariants` reads. */
 export interface RaftView {
   readonly isLeader: boolean
@@ -145,7 +149,8 @@ function leaderCompleteness(): Check {
     const { unchanged } = logs.update(id, log, commitIndex)
     for (const [offset, entry] of log.slice(unchanged, commitIndex).entries()) {
       const index = unchanged + offset + 1
-      // The earliest term in which the entry was committed binds the most leaders, so a later one adds nothing.
+      // Keep only the earliest term in which the entry was seen to be committed. If that is term 2, all leaders from
+      // term 3 on must have the entry, so seeing it committed again in term 4 demands nothing new.
       const earliestTerm = commits.get(index)?.term ?? Infinity
       if (earliestTerm <= currentTerm) continue
 

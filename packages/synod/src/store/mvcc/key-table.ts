@@ -26,7 +26,7 @@ const inlineMax = 1024
  * address of its record: the high bits are the number of the chunk, and the low 17 bits are the record's first unit in
  * that chunk.
  *
- * For example, the record of the key "foo" has 12 + 3 bytes, and so takes two units. If it begins at unit 10 of chunk 1:
+ * For example, the record of the key "foo" has 12 + 3 bytes, which is two units. If it begins at unit 10 of chunk 1:
  *
  *     its ID (`key`)    (1 << 17) + 10
  *     its `unit`        key & unitMask = 10
@@ -55,6 +55,8 @@ class Chunk {
 /**
  * The records of all keys. They are stored in typed arrays, because a million objects would slow down every garbage
  * collection. The table looks keys up by ID only. `KeyIndex` finds the ID for given bytes.
+ *
+ * In the methods, `key` is therefore an ID. A `KeyText` is a key as a string, with one character for each byte.
  */
 export class KeyTable {
   private readonly chunks: Chunk[] = [new Chunk(unitsAtFirst)]
@@ -84,26 +86,27 @@ export class KeyTable {
   }
 
   /** Adds a key that is not in the table yet. It starts with no changes. */
-  add(key: Uint8Array): KeyId {
+  add(bytes: Uint8Array): KeyId {
     // Reuse the first free record of the right size and take it off its list, or else allocate a new record.
-    const units = unitsFor(key.length)
+    const units = unitsFor(bytes.length)
     const reused = this.freeLists[units] ?? 0
     const id = reused === 0 ? this.allocate(units) : reused
     const chunk = this.chunkOf(id)
     const unit = id & unitMask
     if (reused !== 0) this.freeLists[units] = chunk.words[2 * unit] ?? 0
 
-    const isLong = key.length > inlineMax
+    // Write the head. The key has no changes yet, so only its length is set.
+    const isLong = bytes.length > inlineMax
     const word = 2 * unit
     chunk.words[word] = 0
     chunk.words[word + 1] = 0
-    chunk.words[word + 2] = isLong ? lengthMask : key.length
+    chunk.words[word + 2] = isLong ? lengthMask : bytes.length
     if (isLong) {
-      this.longKeys.set(id, keyText(key))
-      this.longBytes += key.length
+      this.longKeys.set(id, keyText(bytes))
+      this.longBytes += bytes.length
     } else {
       const start = bytesStartOf(unit)
-      for (let i = 0; i < key.length; i++) chunk.bytes[start + i] = key[i] ?? 0
+      for (let i = 0; i < bytes.length; i++) chunk.bytes[start + i] = bytes[i] ?? 0
     }
 
     this.size++

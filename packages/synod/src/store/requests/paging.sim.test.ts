@@ -10,6 +10,7 @@ import type { RangeRequest, RangeResult } from '../index.ts'
 //
 // The large store has the keys `name(0)` to `name(total - 1)`, which are "key000000" to "key049999".
 
+/** Deletes the keys from `from` up to, but not including, `to`. */
 function remove(store: Store, from: string, to: string): void {
   store.apply({ type: 'deleteRange', key: bytes(from), rangeEnd: bytes(to), prevKv: false })
 }
@@ -41,7 +42,7 @@ test('reading one key and the total count visits about two keys, now and at a pa
   const store = storeWith50000Keys()
   const { revision } = store
 
-  // After that revision, add 500 keys, delete the last 100, and create one of those again.
+  // After that revision, add 500 keys, delete the last 100, and create one of those again. "kez" sorts after all keys.
   for (let i = 0; i < 500; i++) put(store, `${name(i)}x`)
   remove(store, name(total - 100), 'kez')
   put(store, name(total - 50))
@@ -58,7 +59,9 @@ test('reading one key and the total count visits about two keys, now and at a pa
   expect(page(store, rest)).toMatchObject({ count: 1000 - 100 + 1, visited: 11 })
 })
 
-test('keys are counted one by one if there have been more changes than keys', () => {
+// To count the keys at a past revision, the store normally takes the current count, and undoes the changes since then.
+// That visits no keys. After very many changes, it is cheaper to visit the keys instead.
+test('keys are counted one by one if there have been far more changes than keys', () => {
   const store = new Store()
   for (let i = 0; i < 50; i++) put(store, name(i))
   const { revision } = store
@@ -67,7 +70,7 @@ test('keys are counted one by one if there have been more changes than keys', ()
   for (let round = 0; round < 50; round++) for (let i = 0; i < 50; i++) put(store, name(2 * i))
   remove(store, name(0), name(30))
 
-  // The page visits 2 keys, and the count visits all 75 that are in the tree.
+  // The page visits 2 keys. The count visits all 75 that are in the tree, including the deleted ones.
   expect(page(store, { limit: 1, revision })).toMatchObject({ count: 50, visited: 2 + 75 })
   expect(page(store, { limit: 1 })).toMatchObject({ count: 45 })
 })

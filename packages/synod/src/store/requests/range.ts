@@ -12,9 +12,11 @@ import { costs, Pace } from './pace.ts'
 
 // Evaluates range requests: reads of one key or of an interval, with etcd's limits, filters and sort orders.
 // `evaluateRange` returns the whole result at once. `UnreadRange` produces it in steps, so that a large read does not
-// block the event loop. In steps, a `Pace` counts the work and says when to yield.
+// block the event loop. `Steps` is a generator that yields between such steps, and `finish` runs one to its end. A
+// `Pace` counts the work, and says when to yield.
 //
 // A _pair_ is a key with its value. A _place_ is the position of a change (a put or a deletion) in the revision log.
+// `Ranged` is the part of the store that a range request uses.
 
 /** The state that a read sees, however long it takes. */
 export interface Moment {

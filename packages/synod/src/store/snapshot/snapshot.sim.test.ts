@@ -35,6 +35,7 @@ function storeWithHistory(): Store {
 test('pitfall F5: a snapshot holds the state at its start, whatever is applied while it is read', () => {
   const busy = storeWithHistory()
   const idle = storeWithHistory()
+  // The stores are equal at first, so the snapshot of `busy` must have the same bytes as that of `idle`.
   const wanted = snapshotBytes(idle)
   const source = new StoreSnapshot(busy)
   const pieces: Uint8Array[] = []
@@ -54,6 +55,7 @@ test('pitfall F5: a snapshot holds the state at its start, whatever is applied w
     pieces.push(piece)
     for (const operation of writes(i)) busy.apply(operation)
     i++
+    // Try to free a page of the compacted history, which the open snapshot may still need.
     busy.reclaim(1)
   }
 
@@ -94,7 +96,7 @@ test('pitfall G7: a restore never lowers the revision or the compacted revision,
   expect(copy.apply(compact(12)).type).toBe('error')
   expect(copy.apply(put('k', 'v'))).toMatchObject({ revision: 13 })
 
-  // A member that is at revision 13 refuses the snapshot of revision 12.
+  // A member installs the snapshot of `copy`, which is at revision 13 now. It then refuses that of `store`, at 12.
   const machine = new ReplicatedStore()
   const ahead = machine.install()
   ahead.write(snapshotBytes(copy))

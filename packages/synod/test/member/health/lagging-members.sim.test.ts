@@ -8,11 +8,12 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 // A new cluster is already running, and has the leader `leaderId`. `puts(from, to)` writes a range of numbers at the
 // leader. `healthSeenBy(id)` returns that member's view: the number of further failures that the cluster can survive
 // (`tolerance`), and the condition of each unhealthy member. `runTimeouts(n)` runs for n election timeouts.
-// `present(id)` returns a running member.
+// `present(id)` returns a running member. `putsAt(id, from, to)` is like `puts`, at the member `id`.
 
 /**
- * Slows down these members' state machines, and keeps writing through `writer`. A member counts as lagging only once
- * its lag has grown over several health checks, so the load lasts for many election timeouts.
+ * Makes the `slow` members lag: in each election timeout, they can apply two entries, but five are written through
+ * `writer`. A member counts as lagging only once its lag has grown over several health checks, so the load lasts for
+ * many election timeouts.
  */
 function overload(cluster: HealthCluster, { slow, writer }: { slow: readonly NodeId[]; writer: NodeId }): void {
   for (const id of slow) cluster.machineOf(id).msPerEntry = electionTimeout / 2
@@ -51,6 +52,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     overload(cluster, { slow: followers, writer: cluster.leaderId })
 
+    // `transfer` looks for a healthy successor, and finds none. A leader that is stopping takes a lagging one too.
     expect(cluster.present(cluster.leaderId).transfer()).toBe(false)
     expect(followers).toContain(cluster.stopLeaderAndGetSuccessor())
   })

@@ -79,6 +79,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const machine = cluster.machineOf(cluster.followers()[0] ?? '')
 
+    // The follower begins one entry that takes twelve timeouts.
     machine.msPerEntry = 12 * electionTimeout
     cluster.write(cluster.leaderId)
     cluster.run(electionTimeout)
@@ -97,7 +98,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     for (const other of cluster.members) cluster.dropMessages({ from: mute, to: other })
     cluster.runTimeouts(5)
 
-    // The member loses its leader, and later finds one again.
+    // The member loses its leader, and later finds one again, as it would in an election. That does not show that its
+    // own messages arrive, so it must report the problem at once, instead of starting to measure from the beginning.
     cluster.dropMessages({ from: leader, to: mute })
     expect(cluster.run(5 * electionTimeout, () => member.status.leader === undefined)).toBe(true)
     cluster.runTimeouts(1)

@@ -4,7 +4,10 @@ import type { Fields } from '../../recording/message.ts'
 import { lastLookAt, lookAt } from '../../recording/recording.ts'
 import type { PictureProps } from '../picture.ts'
 
-/** Each Raft member's volatile and persistent state. A lesson can highlight `memory ID` and `disk ID`. */
+/**
+ * Draws each Raft member's volatile and persistent state, at the moment `at` of the recorded run. `part` names a box,
+ * such as `memory a` or `disk a`, and returns the CSS class that highlights it if the current lesson asks for that.
+ */
 export function Disks({ record, at, part }: PictureProps): JSX.Element {
   return (
     <div class="disks">
@@ -12,7 +15,8 @@ export function Disks({ record, at, part }: PictureProps): JSX.Element {
       <small>Memory: lost in a crash</small>
       <small>Disk: survives a crash</small>
       {record.members.map((id) => {
-        // `lastLookAt` gives a member's last visible state, even if it is down. `lookAt` is undefined then.
+        // A look is a member's visible state, in which `words` is the caption for its role. For a member that is down,
+        // `lookAt` returns undefined, while `lastLookAt` returns its look from before the crash.
         const look = lastLookAt(record, id, at) as LogLook | undefined
         const isUp = look !== undefined && lookAt(record, id, at) !== undefined
         return (

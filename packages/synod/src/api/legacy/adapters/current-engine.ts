@@ -3,8 +3,8 @@ import * as current from '../../../core/index.ts'
 import { withStatus, type Distrust, type GivenEngine, type LogEngine } from './engine.ts'
 
 // A Byzantine engine used to keep its extra methods in an object named `distrust`. Now it declares a `faultModel`, and
-// has those methods itself. This file converts in both directions: `currentEngine` lets today's Synod run an old engine,
-// and `distrustOf` lets an old program read today's engines.
+// has those methods itself. This file converts in both directions: `currentEngine` lets today's Synod run an old
+// engine, and `distrustOf` lets an old program read today's engines.
 
 type AnyByzantineEngine = current.ByzantineEngine<unknown, unknown, unknown>
 /** What a Byzantine engine has in addition to an ordinary one, including its `faultModel`. */
@@ -61,6 +61,7 @@ const byzantineFieldNames: readonly (keyof ByzantineFields)[] = [
 export function currentEngine<State, Message, Durable>(
   given: GivenEngine<State, Message, Durable>,
 ): current.LogEngine<State, Message, Durable> {
+  // An old engine's `status` has the name `standing`. `withStatus` adds the new name.
   const engine = withStatus(given)
   const { distrust, faultModel } = engine
 
@@ -69,6 +70,7 @@ export function currentEngine<State, Message, Durable>(
   const hasOwnDistrust = distrust !== undefined && engineOfDistrust.get(distrust) !== engine
   if (hasOwnDistrust) return withFields(engine, byzantineFieldsOf(distrust))
 
+  // An engine must have both the Byzantine fault model and the Byzantine fields, or neither.
   const claimsByzantine = faultModel?.isByzantine === true
   const hasByzantineFields = byzantineFieldNames.every((name) => name in engine)
   if (claimsByzantine !== hasByzantineFields)

@@ -32,7 +32,10 @@ const lingerMs = 500
  * into batches, send each batch to the members as a `Question`, and wait for enough equal answers.
  *
  * To sign a batch, the client needs a recent _overview_: the cluster's ID, its voters, and the number of commands that
- * it has applied. The `OverviewKeeper` gets that. This class drives the panel, the lanes and the keeper.
+ * it has applied. The `OverviewKeeper` gets that.
+ *
+ * This class drives those parts. `start` puts a call into a lane. Any change then schedules `advance`, which connects
+ * and sends the batches that are ready. While there is work, `tick` also runs regularly, for timeouts and retries.
  */
 export class VouchedClient implements Transport {
   private readonly options: RouterOptions
@@ -98,6 +101,7 @@ export class VouchedClient implements Transport {
 
   // Calls
 
+  /** Begins a call. `intent` says whether it is a command, a query, or a request for a subscription's `position`. */
   start(intent: Intent, input: string, resolve: Call['resolve'], reject: Call['reject'], signal?: AbortSignal): void {
     if (intent.type === 'position') return this.findPosition(resolve, reject, signal)
     if (intent.type === 'command' && intent.key !== undefined) return reject(noKeys())
@@ -120,6 +124,7 @@ export class VouchedClient implements Transport {
 
   /** Finds the position of the newest event, at which a new subscription starts. An overview contains it. */
   private findPosition(resolve: Call['resolve'], reject: Call['reject'], signal: AbortSignal | undefined): void {
+    // The callback runs later, when the query has ended, and so undoes the increment below.
     const call = this.overviews.query((overview) => {
       this.pendingPositions--
       if (isError(overview)) reject(overview)
@@ -132,9 +137,11 @@ export class VouchedClient implements Transport {
 
   // Subscriptions
 
+  /** Yields the events after the position `after`, each as soon as enough members have signed it. */
   async *follow(after: string, signal: AbortSignal): AsyncGenerator<Emitted<unknown>> {
     if (!isPosition(after)) throw noPosition()
 
+    // While the loop below sleeps, `resume` resolves the promise that it awaits. At other times, `wake` has no effect.
     let resume: (() => void) | undefined
     const wake = (): void => resume?.()
     const events = new VouchedEvents(this.panel, after, wake)
@@ -168,8 +175,8 @@ export class VouchedClient implements Transport {
   // The loop
 
   /**
-   * Whether the user has calls or subscriptions. `refreshCall` does not count, because it must not keep the process
-   * alive.
+   * Whether the user has calls or subscriptions. The client's own query for an overview (`refreshCall`) does not count,
+   * because it must not keep the process alive.
    */
   private get isBusy(): boolean {
     const { subscriptionWakers, commandLane, queryLane } = this
@@ -178,6 +185,7 @@ export class VouchedClient implements Transport {
     return commandLane.hasCallsBeside(refreshCall) || queryLane.hasCallsBeside(refreshCall)
   }
 
+  /** Runs `advance` once after the current code has returned, so that calls which are made together share a batch. */
   private schedule(): void {
     if (this.isScheduled) return
     this.isScheduled = true
@@ -242,6 +250,7 @@ export class VouchedClient implements Transport {
     this.queryLane.failAll(clientClosed())
     clearInterval(this.timer)
     this.timer = undefined
+    // This abandons the attempts to connect, which would keep the process alive.
     panel.rest()
   }
 
@@ -272,9 +281,9 @@ export class VouchedClient implements Transport {
 }
 
 /**
- * Returns the encoded `[name, input]`, given the encoded input, which is empty if there is none. Plain JSON can simply be
- * spliced in. A _rich_ text, with values such as a Map or a Date, has its own format, and must be decoded and encoded
- * again.
+ * Returns the encoded `[name, input]`, given the encoded input, which is empty if there is none. Plain JSON can simply
+ * be spliced in. A _rich_ text, with values such as a Map or a Date, has its own format, and must be decoded and
+ * encoded again.
  */
 function callText(name: string, input: string): string {
   if (input === '') return JSON.stringify([name])

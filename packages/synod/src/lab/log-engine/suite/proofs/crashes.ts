@@ -15,12 +15,16 @@ import {
 // The conformance suite's tests that a crash loses nothing that a log engine has decided.
 //
 // A command is identified by its sequence number. `commit(world, number)` proposes a command, and waits until all
-// running members have applied it.
+// running members have applied it. An _event_ is one step of the simulation, such as the delivery of a message.
+// `range(from, to)` includes both ends.
 
 /** Crashes are tried for at least this many events, and for longer if the scenario takes more. */
 const crashPointsMin = 60
 
-/** Runs a short scenario again and again, and crashes the leader or a follower a little later each time. */
+/**
+ * Runs a short scenario again and again, and crashes the leader or a follower a little later each time. `stride` is the
+ * number of events between two crash points: with 1, the leader is crashed after every single event.
+ */
 export function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
   for (const victim of ['leader', 'follower'] as const) {
     // A follower's crash is tried at only a third as many points.
@@ -50,14 +54,17 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   // Whatever any member has applied is decided, and must survive the crash.
   const logs = [...world.members.values()].map(({ machine }) => machine.commands)
   const [longestLog] = logs.toSorted((a, b) => b.length - a.length)
-  const id = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
-  world.crash(id)
+  const victimId = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
+
+  // The others get time to elect a leader. After its restart, the victim has to catch up to apply command 5.
+  world.crash(victimId)
   world.run(5 * electionTimeout)
-  world.start(id)
+  world.start(victimId)
   commit(world, 5)
 
+  // Both logs are compared as comma-separated texts.
   const decided = present(longestLog, 'the longest decided log').join()
-  assert(appliedCommands(world, id).startsWith(decided), `a crash after ${events} events lost a decided command`)
+  assert(appliedCommands(world, victimId).startsWith(decided), `a crash after ${events} events lost a decided command`)
   return wasAllApplied
 }
 
@@ -75,6 +82,7 @@ function runEvents(world: World, events: number, commands: readonly number[]): b
   return isAllApplied
 }
 
+/** Crashes all members at once after each of five commands, and checks that every member still applies them all. */
 export function proveBlackoutSafety(world: World): void {
   for (const round of range(1, 5)) {
     commit(world, round)
