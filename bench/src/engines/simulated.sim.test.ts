@@ -8,7 +8,8 @@ import { measurePartition } from './partitions.ts'
 import { measureRepair, repairCases } from './repairs.ts'
 
 // These deterministic simulations check what docs/concepts/engines.md says about messages, lagging members, membership
-// changes, repairs and partitions. Times are in simulated milliseconds.
+// changes, repairs and partitions. Each `measure…` function simulates one case on a new cluster, and returns what it
+// has measured. Times are in simulated milliseconds, and a "frame" is a network message.
 
 const seed = 1
 
@@ -40,6 +41,7 @@ test('Raft never elects a lagging member, but Multi-Paxos may', () => {
 })
 
 describe.each(engineNames)('%s', (engine) => {
+  // `missed` is the number of commands that the member lacks.
   const shortLags = catchUpCases.filter(({ missed }) => missed < 1000)
 
   test.each(shortLags)('a lagging member catches up: $name', (lag) => {
@@ -47,6 +49,7 @@ describe.each(engineNames)('%s', (engine) => {
   })
 
   test.each(changeCases)('replaces %s under load', (leavingVoter) => {
+    // A change is complete when the old voters are no longer needed. `downtime` is the longest pause in the writes.
     const { answered: untilResponse, over: untilComplete, downtime } = measureChange(engine, leavingVoter, seed)
     expect(untilComplete).toBeGreaterThanOrEqual(untilResponse)
     expect(downtime).toBeLessThan(1000)
@@ -64,6 +67,8 @@ test('with one of five members down, both engines repair a damaged record', () =
 })
 
 test('if only a lagging member reaches a quorum, Raft stalls but Multi-Paxos continues', () => {
+  // In a "constrained election", all links are cut except those between one lagging member and the three other
+  // followers. Only that member can be elected, but Raft's voters refuse a candidate with a shorter log.
   const partitionMs = 10_000
   const raft = measurePartition('raft', 'constrained election', seed, partitionMs)
   const paxos = measurePartition('multi-paxos', 'constrained election', seed, partitionMs)

@@ -3,8 +3,10 @@ import { describe, expect, test } from 'vitest'
 import { readExploredMutants } from './explored-mutants.ts'
 import { readEntries, readMutants } from './mutant.ts'
 
-// Goal: explorer.json says for every engine mutant whether the model checker finds it. Method: compare the file with the
-// mutants, and repeat the shortest searches.
+// A mutant is a deliberate bug in one source file (its `module`), with the `test` that must catch it.
+//
+// Goal: explorer.json says for every mutant of an engine whether the model checker finds it too. Method: compare that
+// file with the mutants, and repeat the shortest searches.
 
 // `caught` has the mutants that the model checker finds, and `outside` the others, grouped by the reason.
 const { caught, outside } = readExploredMutants()
@@ -32,6 +34,7 @@ describe('explorer.json', () => {
 })
 
 test('mutants that need few states are found by the shortest path', () => {
+  // The script repeats the searches that needed at most 300 states. It marks each failure with ✗, and prints a total.
   const script = ['-C', '@synod/source', 'verify/mutants/runner/mutant-explore.ts', '--at-most', '300']
   const { status, stdout } = spawnSync(process.execPath, script, { encoding: 'utf8' })
 

@@ -16,6 +16,7 @@ const guardDelayMs = 1000
  * one with the same name.
  */
 export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, createRevision: number): Promise<void> {
+  // This signal aborts when the lease ends.
   const stop = lease.signal
   while (!stop.aborted) {
     try {
@@ -28,6 +29,7 @@ export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, cre
       const compare = [isCreatedAt(key, createRevision)]
       const { succeeded: exists, header } = await transact(cluster, { compare, success: [read] }, stop)
 
+      // `waitForDeletion` returns false if its watch ends early, as after a lost connection. The loop then starts over.
       let isGone = !exists
       if (exists) isGone = await waitForDeletion(cluster, key, header.revision + 1, cluster.options.timeout, stop)
       if (isGone) lease.lose('its key was deleted')

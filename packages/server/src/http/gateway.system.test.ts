@@ -35,7 +35,7 @@ describe('request headers', () => {
   test('metadata comes from headers: the token without a prefix, the rest with one', async () => {
     const node = await startedNode()
 
-    // A gateway of its own, whose only handler records the metadata.
+    // Build a second HTTP server (`Web`), whose only gRPC handler records the call's metadata and then fails the call.
     const seen: object[] = []
     const unary = (call: Unary): void => {
       seen.push({
@@ -73,6 +73,8 @@ describe('request headers', () => {
   test('pitfall W4: a foreign web page cannot write', async () => {
     const node = await startedNode()
 
+    // A browser adds the header `origin` to a page's POST, and sends `text/plain` without asking the server first. So
+    // the gateway refuses every origin that `--cors` does not list, even its own.
     for (const origin of ['http://evil.example', `http://127.0.0.1:${node.port}`, 'null']) {
       const headers = { origin, 'content-type': 'text/plain' }
       expect(await askHttp(node.port, 'POST', '/v3/kv/put', putBody, headers)).toMatchObject({ status: 403 })

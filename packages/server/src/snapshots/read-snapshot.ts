@@ -47,6 +47,7 @@ export async function readSnapshot(path: string, options: ReadOptions): Promise<
   }
 }
 
+/** Opens the database. Its format is that of bbolt, etcd's storage engine. */
 function open(path: string): BboltFile {
   try {
     return new BboltFile(path)
@@ -58,7 +59,7 @@ function open(path: string): BboltFile {
 
 /**
  * Computes the database's SHA-256, and returns it. Unless `skipHashCheck` is set, it throws if the SHA-256 that is
- * stored at the end of the file, its "checksum", is missing or differs.
+ * stored at the end of the file, its "checksum", is missing or differs. `end` is the offset at which the database ends.
  */
 async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): Promise<string> {
   const { size } = statSync(path)

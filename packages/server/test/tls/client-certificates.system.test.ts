@@ -19,8 +19,8 @@ import { until } from '../fixtures/until.ts'
 // messages and trusts `authority`. `callEcho` returns the response or the error, and by default presents the valid
 // certificate `clientPem`. `handshake` opens a bare TLS socket.
 
-describe('a refused client is not served, and knows that nothing was applied', () => {
-  test('no certificate', async () => {
+describe('client certificates', () => {
+  test('a client with no certificate is refused, and knows that its request was not sent', async () => {
     const { port, warnings, server } = await startEchoServer()
 
     const error = await callEcho(port, { tls: { ca: authority.pem } })
@@ -47,7 +47,7 @@ describe('a refused client is not served, and knows that nothing was applied', (
     { name: 'that is not valid yet', pair: early, warning: 'not valid yet: check the clocks of both machines' },
     { name: 'for servers', pair: serverPair, warning: 'not made for this side of a connection' },
   ]
-  test.each(cases)('a certificate $name', async ({ pair, warning }) => {
+  test.each(cases)('a certificate $name is refused', async ({ pair, warning }) => {
     const { port, warnings } = await startEchoServer()
 
     const error = await callEcho(port, { tls: { ca: authority.pem, cert: pair.certificate, key: pair.key } })
@@ -56,7 +56,8 @@ describe('a refused client is not served, and knows that nothing was applied', (
     await until(() => warnings.some((line) => line.includes(warning)))
   })
 
-  test('a certificate that the settings do not allow', async () => {
+  test('a certificate that the settings do not allow is refused', async () => {
+    // `refuses` sees each valid certificate, and returns the reason for refusing it.
     const { port, warnings } = await startEchoServer({
       refuses: (certificate) => `not ${certificate.subject.replaceAll('\n', ' ')}`,
     })

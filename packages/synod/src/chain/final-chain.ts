@@ -44,8 +44,9 @@ export function above<Block extends ChainBlock, Derived>(
 }
 
 /**
- * Moves the head to the block that `choose` returns, and repeats until it returns the current head or undefined. If the
- * ledger rejects a block on the chosen branch, that block leaves the tree, so the next choice is a different one.
+ * Moves the head (the newest block of the main chain) to the block that `choose` returns, and repeats until it returns
+ * the current head or undefined. A block on the chosen branch may turn out to be invalid when its transactions are
+ * applied. That block then leaves the tree, so the next choice is a different one.
  */
 export function followBest<Block extends ChainBlock, Derived>(
   node: FinalChainNode<Block, Derived>,
@@ -54,6 +55,7 @@ export function followBest<Block extends ChainBlock, Derived>(
   const { chain } = node
   for (let head = choose(); head !== undefined && head !== chain.head; head = choose()) {
     const change = chain.moveTo(head)
+    // Tell the host of the new blocks above `kept`, the height up to which the main chain is unchanged.
     if (change !== undefined) reportAdopted(node, change.kept)
   }
 }
@@ -68,6 +70,7 @@ export function finalize<Block extends ChainBlock, Derived>(
 ): void {
   const { state, chain } = node
   const height = chain.tree.get(final)?.height ?? 0
+  // `chain.at` returns the main chain's block at a height.
   if (chain.at(height) !== final) return
   decideUpTo(node, height)
 

@@ -8,8 +8,9 @@ export interface Call<Operation = unknown, Result = unknown> {
    * The time of the response, in milliseconds. If the outcome is unknown, it is `Infinity`, because the call may take
    * effect at any later time.
    *
-   * There is one exception. To find out whether a completed call matters to a violation, `explain` marks it as unknown
-   * but keeps its time. Such a call either took effect by that time, or never.
+   * There is one exception. The function `explain` looks for the calls that cause a violation. To test whether a
+   * completed call is one of them, it marks the call as unknown but keeps its time. Such a call either took effect by
+   * that time, or never.
    */
   readonly returned: number
   /** An `ok` call took effect, a `rejected` one did not and never will, and an `unknown` one may or may not. */

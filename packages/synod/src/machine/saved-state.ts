@@ -6,7 +6,8 @@ import { StorageFailure, type StorageFiles, type StorageProgress } from './stora
 import type { SystemState } from './system/system-state.ts'
 
 /**
- * Tracks what a storage's own files contain, so that a save writes only the difference.
+ * Some storages of the user's data, such as SQLite, have files of their own. This class tracks what those files
+ * contain, so that a save writes only the difference.
  *
  * Beside the user's data, the files hold Synod's own state as texts called _records_. Those have the _head_ (counters,
  * sessions and pending effects) and the _system state_ (timers, idempotency keys, events and clients). A damaged record
@@ -15,6 +16,7 @@ import type { SystemState } from './system/system-state.ts'
 export class SavedState {
   /** The last log entry that the files contain. */
   index: Index = 0
+  /** Reads the head from the records, and works out which records a save must write or delete. */
   private readonly headRecords = new HeadRecords()
   /** Set while the system state is still being loaded. */
   private loading: Iterator<void> | undefined

@@ -22,13 +22,14 @@ export interface TransactionHost {
 /**
  * One command or migration while it runs. It creates the context that the user's code gets, and collects what that code
  * requests through it: effects (outside work, such as sending an email), timers and events. `MachineState` adds those
- * to the state only if the command is committed.
+ * to the state only if the command is committed. (A `Place` is anything with a command's `index` and `version`.)
  */
 export class Transaction implements Place {
   /** The index of the log entry that holds the command. */
   readonly index: Index
   /** The version of the user's machine that runs it. Version 0 is a machine that declares no version. */
   readonly version: number
+  /** The command's time, in milliseconds since 1970. It is the same on all members. */
   readonly now: number
   /**
    * Whether effects may contain values beyond JSON, such as a `Map` or a `Date`. This is false only for commands in the
@@ -75,7 +76,8 @@ export class Transaction implements Place {
   }
 
   private addEffect(effect: unknown): void {
-    // Snapshots keep effects for the next leader. So both of these calls throw if the effect cannot be stored.
+    // Snapshots keep effects for the next leader, so an effect must be storable. Each of these calls throws if it is
+    // not. `plainText` allows only JSON, and its result is not needed.
     if (this.isStrict) checkValue(effect, 'effect')
     else plainText(effect, 'effect')
 

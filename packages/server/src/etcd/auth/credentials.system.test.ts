@@ -5,6 +5,9 @@ import { accessAlone, callWith, finishLogin } from '../../../test/fixtures/auth/
 
 // How `Access` issues tokens and identifies callers. `accessAlone` gives an `Access` without a server, over a store in
 // which authentication is on and root is the only user.
+//
+// `checkRight(call, right)` returns an error if the caller lacks the right. The right `keys` needs some existing user,
+// and `anybody` needs no credentials at all.
 
 const secret = createSecretKey(Buffer.from('secret'))
 
@@ -12,7 +15,8 @@ test.each([
   { kind: 'simple token', jwt: undefined },
   { kind: 'JSON web token', jwt: { method: 'HS256', verifyKey: secret, signKey: secret, ttlMs: 1000 } },
 ])('a login gets no $kind if the password has changed while it was compared', async ({ jwt }) => {
-  // Each login below began before all of the changes, and so has the original record of root.
+  // A login reads the user's record, compares the password, which is slow, and then issues a token. `finishLogin` is
+  // that last step. It gets the original record `root` each time, as if the store had changed during the comparison.
   const { store, access, root } = await accessAlone(jwt)
 
   // This change does not concern root.

@@ -3,9 +3,11 @@ import { Unknown } from 'synod/internal/core'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 
-// Goal: a PBFT replica that alone has asked for a new primary knows no leader, but serves its clients as long as the
-// others commit its writes. It finds that out with probes, which are empty writes, one per tick. Method: one member
-// without a leader, whose writes commit or fail as the test decides.
+// Goal: a PBFT replica serves its clients as long as its writes commit, even if it knows no leader. That happens if it
+// has asked for a new primary, and the others carry on with the old one. To find out, the member sends a probe, which
+// is an empty write, at each tick of a timer.
+//
+// Method: one member with a fake replica. The test sets the replica's `leader`, and its `failure` to make writes fail.
 
 let node: OneNode
 let client: EtcdClient
@@ -25,6 +27,7 @@ const alone = { errors: [noLeader], refused: true, ready: false }
 
 /** What health checks and clients see after the next tick. */
 async function afterTick(): Promise<object> {
+  // This is what the timer calls at each tick.
   node.etcd.leader.probeIfNeeded()
 
   const { errors = [] } = (await client.call('Maintenance/Status', {})) as { errors?: string[] }
@@ -37,7 +40,7 @@ async function afterTick(): Promise<object> {
 
 test('a member has a leader while its probes commit, and none once they fail', async () => {
   expect(node.etcd.leader.isPresent).toBe(false)
-  // A committed probe counts for three ticks, so five ticks need more than one.
+  // A committed probe counts for three ticks. Being served for five shows that the member keeps probing.
   for (let i = 0; i < 5; i++) expect(await afterTick()).toEqual(served)
 
   node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
@@ -53,6 +56,7 @@ test('a member has a leader while its probes commit, and none once they fail', a
 test('a member that knows its leader writes nothing', async () => {
   node.replica.leader = node.replica.self
   expect(await afterTick()).toEqual(served)
+  // The log is still empty, so there was no probe.
   expect(node.replica.index).toBe(0)
 })
 

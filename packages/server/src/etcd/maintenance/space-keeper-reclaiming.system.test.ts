@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fixtures/etcd/small-quota-node.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
 
-// A compaction only makes old revisions obsolete. The `SpaceKeeper`'s periodic tick then reclaims their memory, unless a
-// backup is reading the store. An open `StoreDatabase` is such a backup. The quota is 100,000 bytes.
+// A compaction only makes old revisions obsolete. The `SpaceKeeper`'s periodic tick then reclaims their memory, unless
+// a backup is reading the store. An open `StoreDatabase` is such a backup. The quota is 100,000 bytes.
 //
 // The keeper's timer is off. `keeper.tick` does its periodic work once, and `tickKeeper` also waits for any change of
-// the alarm. `putBytes(n)` overwrites one key with a value of n bytes, and `growFarBeyondQuota` fills the store to 9 MB.
+// the alarm. `putBytes(n)` overwrites one key with a value of n bytes, and `growFarBeyondQuota` stores 9 MB.
 
 /** Lets the event loop run for long enough that the keeper finishes the steps that it has begun. */
 async function finishReclaiming(): Promise<void> {
@@ -16,6 +16,9 @@ async function finishReclaiming(): Promise<void> {
 test('compacted memory is reclaimed even if no further command arrives', async () => {
   const { store, keeper, putBytes, growFarBeyondQuota, compactAll, tickKeeper, activeAlarms } =
     await startSmallQuotaNode()
+
+  // Write some empty values through the API, and then many more directly into the store, which bypasses the quota. The
+  // next put is rejected, and raises the NOSPACE alarm.
   for (let i = 0; i < 100; i++) if ((await putBytes(0)) !== 'ok') break
   growFarBeyondQuota()
   expect(await putBytes(1)).toEqual(noSpaceError)
@@ -46,7 +49,8 @@ test('compacted revisions that a backup keeps in memory are exempt from the quot
     await compactAll()
   }
 
-  // The exemption is at most as large as the quota itself.
+  // The exemption is at most as large as the quota itself, so the store has grown to almost twice the quota. The log's
+  // warnings (`complaints`) tell the operator that a backup holds the space.
   expect(store.sizeBytes).toBeGreaterThan(1.9 * quotaBytes)
   expect(store.sizeBytes).toBeLessThanOrEqual(2 * quotaBytes)
   expect(node.complaints.join()).toContain('are compacted, and are freed when the backups')
@@ -67,6 +71,7 @@ test('during a backup, the quota applies to readable revisions, and a compaction
   await putUntilRejected()
   expect(store.sizeBytes).toBeLessThanOrEqual(quotaBytes)
 
+  // The backup still keeps every revision in memory, but the compacted ones no longer count.
   await compactAll()
   await tickKeeper()
 
@@ -84,6 +89,7 @@ test('memory is reclaimed if a backup ends while a large compaction is being mea
   await compactAll()
   expect(await putBytes(1)).toEqual(noSpaceError)
 
+  // The measurement is still unfinished when the backup ends. It must not keep the keeper from reclaiming.
   backup.close()
   keeper.tick()
   await finishReclaiming()

@@ -46,8 +46,11 @@ export class SpaceKeeper {
   private readonly limits: Limits
   /** This member's ID, in the form that alarms use. */
   private readonly self: bigint
+  /** Forces a garbage collection after the store has shrunk a lot. */
   private readonly memoryRelease = new MemoryRelease()
+  /** The store's size for the quota. It leaves out compacted revisions that a reader, such as a backup, still holds. */
   private readonly usage: QuotaUsage
+  /** Frees compacted revisions in small steps. */
   private readonly reclaimer: Reclaimer
   private timer: NodeJS.Timeout | undefined
   private log: Logger | undefined
@@ -188,7 +191,7 @@ export class SpaceKeeper {
     const isOwn = raisedBy === this.self
     if (wasRaisedManually || (!isOwn && !replica.status.leading)) return false
 
-    // Like the quota, the limits on memory need a free share.
+    // `freeShare` of the memory limit must be free too, and not just of the quota.
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
 
     // Nothing has been freed since this member refused a write, so that write would only raise the alarm again.

@@ -84,7 +84,8 @@ export class Answers {
     // Throws if a trailer has an invalid name or value.
     checkMetadata(trailers)
 
-    // `indexed` is for fields that will be sent again, and `literal` for those not worth a place in the dynamic table.
+    // A "block" is the bytes of an encoded header list, to which the encoder appends. `indexed` is for fields that will
+    // be sent again, and `literal` for those not worth a place in the dynamic table.
     const block: number[] = []
     this.encoder.begin(block)
     if (httpStatus !== undefined) {
@@ -96,8 +97,8 @@ export class Answers {
     for (const [name, value] of Object.entries(trailers ?? {})) this.encoder.literal(block, name, value)
     this.sender.headers(streamId, Flag.endStream, block)
 
-    // Cache the frame, unless the block needs several frames. A block that has changed the dynamic table must not be
-    // sent twice. It never is: the frame is cached under the generation from before that change, which has passed.
+    // Cache the frame, unless the block needs several frames. `generation` is from before the encoding. So if this
+    // block has changed the dynamic table, and must not be sent twice, the cached frame is out of date and never used.
     if (block.length > defaultMaxFrameSize) return
     const frame = frameOf(Flag.endHeaders | Flag.endStream, block)
     this.lastStatus = { httpStatus, code, message, trailers: { ...trailers }, frame, generation }

@@ -5,16 +5,17 @@ import type { Problem } from './problem.ts'
 const inBounds = 'the index must be within bounds'
 
 /**
- * Tracks which optional calls a linearizability search can still _place_, that is, append to its order.
+ * A linearizability search builds an order of the calls, by _placing_ one after the other. An _unknown_ call has no
+ * known outcome, so the search may also leave it out. This class tracks which unknown calls can still be placed.
  *
- * To see whether a completed call matters, `explain` turns it into an unknown call, which the search may leave out. If
- * that call does take effect, it must still do so before its return, which is its _deadline_. Times are _ranks_:
- * positions in the order of all invocations and returns.
+ * A call that timed out can always be placed. But `explain`, which looks for the causes of a violation, also turns
+ * completed calls into unknown ones. Such a call can take effect only before its return, which is its _deadline_.
  *
- * For example, an optional write has the deadline 5. Placing a read that was invoked at rank 7 _passes_ that deadline.
- * The write has then _expired_, and cannot be placed until the search backtracks.
+ * Times are _ranks_: positions in the order of all invocations and returns. For example, an unknown write has the
+ * deadline 5. Placing a read that was invoked at rank 7 _passes_ that deadline. The write has then _expired_, and
+ * cannot be placed until the search backtracks.
  *
- * In all methods, `depth` is the number of placed calls.
+ * In all methods, `call` is an index into `problem.calls`, and `depth` is the number of placed calls.
  */
 export class Deadlines {
   private readonly problem: Problem<unknown, unknown>
@@ -45,8 +46,9 @@ export class Deadlines {
   wouldPassAny(call: number, depth: number): boolean {
     const latestInvocation = this.latestInvocationAt(depth)
     const invoked = this.invokedRankOf(call)
+    // Look for a deadline that has not passed yet, but lies before this call's invocation.
     return this.problem.deadline.some(
-      (rank, i) => rank >= latestInvocation && rank < invoked && !this.placedUnknown.has(i),
+      (deadline, i) => deadline >= latestInvocation && deadline < invoked && !this.placedUnknown.has(i),
     )
   }
 
@@ -56,8 +58,8 @@ export class Deadlines {
    */
   placedAndUnexpired(depth: number): CallSet {
     const latestInvocation = this.latestInvocationAt(depth)
-    for (const [i, rank] of this.problem.deadline.entries()) {
-      if (this.placedUnknown.has(i) && rank >= latestInvocation) this.unexpired.add(i)
+    for (const [i, deadline] of this.problem.deadline.entries()) {
+      if (this.placedUnknown.has(i) && deadline >= latestInvocation) this.unexpired.add(i)
       else this.unexpired.delete(i)
     }
     return this.unexpired

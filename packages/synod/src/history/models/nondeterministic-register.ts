@@ -15,7 +15,8 @@ export function nondeterministicRegister(
   const model: NondeterministicModel<SubsetOperation, readonly number[] | null, readonly number[]> = {
     name: 'nondeterministic-register',
     initial: sortedDistinct(initial),
-    // Returns all possible next states, which are none if the operation cannot have this result.
+    // Returns all possible next states, which are none if the operation cannot have this result. `result` is undefined
+    // if the call's outcome is unknown, and such a read fits every state.
     steps(state, operation, result) {
       switch (operation.type) {
         case 'put-any':

@@ -51,18 +51,20 @@ type Node = ParticipantNode<StrongState>
  */
 const delayMax: Milliseconds = 6 * pace
 
-/** Creates a detector that is never wrong. The detector stores its state inside the node's, at `place().output`. */
-const createPerfectDetector: DetectorMaker = (env, nodes, place) =>
-  new PerfectDetector(env, nodes, { ...heartbeatInterval, delayMax }, () => place().output)
+/** Creates a detector that is never wrong. `detectionState` returns the part of the node's state that it may use. */
+const createPerfectDetector: DetectorMaker = (env, nodes, detectionState) =>
+  new PerfectDetector(env, nodes, { ...heartbeatInterval, delayMax }, () => detectionState().output)
 
 const description: ProtocolDescription<AskedStrongConsensus, StrongMessage, never> = {
   name: 'chandra-toueg-strong',
   make: (env: StrongEnvironment, nodes: readonly NodeId[]) =>
     new AskedStrongConsensus(env, nodes, { ...resendDelay, detector: createPerfectDetector }),
   codec: strongCodec,
+  // A run draws its number of nodes from this list, so a repeated number is more likely.
   sizes: [1, 2, 3, 3, 4, 4, 5],
   pace,
   decidesOnce: true,
+  // The proposed values are random colors.
   inputs: { ask: drawColor },
   settings: drawSettings,
   invariants: consensusInvariants,
@@ -83,7 +85,8 @@ const description: ProtocolDescription<AskedStrongConsensus, StrongMessage, neve
 
 /**
  * The paper's algorithm for class S. All processes but one may crash, and links lose and duplicate messages. The
- * detector is perfect, except for the mistakes that the settings list.
+ * detector is perfect, except for the mistakes that the settings list. `aimFaults` adds crashes and losses from the
+ * first proposal on, so that a crashing node's last values reach only some of the others.
  */
 export const strongConsensusSubject: Subject<Simulated, Node> = { ...describeProtocol(description), aimFaults, play }
 
@@ -95,8 +98,9 @@ function play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, N
   const detectors = new Map<NodeId, FailureDetector>()
 
   // The perfect detector, with the plan's false suspicions added.
-  const detector: DetectorMaker = (env, nodes, place) => {
-    const perfect = createPerfectDetector(env, nodes, place)
+  const detector: DetectorMaker = (env, nodes, detectionState) => {
+    const perfect = createPerfectDetector(env, nodes, detectionState)
+    // `overlay` gives an object that acts like `perfect`, except for these two methods.
     const fallible: FailureDetector = overlay(perfect, {
       suspects: (id: NodeId) => perfect.suspects(id) || isMistaken(env.self, id),
       // The simulator also creates instances of a node that never run. So a detector is registered when it starts, and
@@ -109,6 +113,8 @@ function play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, N
     return fallible
   }
 
+  // A referee sees the messages that its node sends and receives. Its callback tells it whether the node must still
+  // wait for `other`, which is so if the node's detector does not suspect `other`.
   const refereed = withReferees<AskedStrongConsensus, StrongMessage, never>(
     { ...description, make: (env, nodes) => new AskedStrongConsensus(env, nodes, { ...resendDelay, detector }) },
     (id) => [new StrongReferee(id, plan.nodes, (other) => detectors.get(id)?.suspects(other) === false, check)],

@@ -30,9 +30,11 @@ export function suspicionsOf({ state }: Node): readonly NodeId[] {
 }
 
 /**
- * Returns how long completeness and accuracy must hold in a run, before they are taken to hold forever. An accrual
- * detector with a low threshold is designed to be wrong at times (once in ten heartbeats at φ = 1), so it only has to
- * be right at one moment.
+ * Returns how long completeness and accuracy must hold in a run, before they are taken to hold forever. `pace` is the
+ * run's time scale, one second.
+ *
+ * An accrual detector is designed to be wrong at times: once in 10^threshold heartbeats. From a threshold of 8 on,
+ * that is too rare to matter. With a lower one, such as 1, the detector only has to be right at one moment.
  */
 function stablePeriod(options: DetectorOptions): Milliseconds {
   const hasLowThreshold = options.kind === 'accrual' && options.threshold < 8
@@ -41,11 +43,16 @@ function stablePeriod(options: DetectorOptions): Milliseconds {
 
 /** Follows one run: it checks the detectors' completeness and accuracy, and measures their quality. */
 export class ClassChecker {
+  /** The detector's name in reports, such as `gossip 300 ms`. */
   readonly name: string
+  /** Measures how fast crashes are detected, and how often and for how long the detectors are wrong. */
   readonly quality: DetectorQuality
+  /** Crashes one more process at the end of the run, to check that earlier faults have not made the detectors slow. */
   readonly probe: CrashProbe<Simulated>
   readonly options: DetectorOptions
+  /** The run's script: its nodes, its faults, and the `duration` after which the faults end. */
   private readonly plan: Plan
+  /** Gives access to the simulated clock and processes. */
   private readonly stage: RunContext<Simulated>
   /** Each node as of its latest event. */
   private readonly latestNodes = new Map<NodeId, Node>()
@@ -93,6 +100,7 @@ export class ClassChecker {
       this.quality.observe(node.id, now, isUp, suspects)
     }
 
+    // Strong accuracy means that a running process is never suspected. Only P promises that.
     if (classProperties[this.options.kind].accuracy !== 'strong') return undefined
     const wronglySuspected = suspicionsOf(node).find((id) => this.isUp(id))
     return wronglySuspected === undefined ? undefined : `${node.id} suspects ${wronglySuspected}, which runs`
@@ -114,9 +122,11 @@ export class ClassChecker {
   }
 
   /**
-   * For the gossip detector, crashes the processes outside the core. Such a process may be able to send but not
-   * receive. It would then suspect all others forever, and because gossip is always believed, so would the core. The
-   * gossip detector assumes that its underlying detector makes no such lasting mistakes (that it is of class ◊W).
+   * Crashes the processes outside the core, if the run uses the gossip detector.
+   *
+   * With that detector, each process tells the others whom it suspects, and they always believe it. A process outside
+   * the core may be able to send but not receive. It would suspect all others forever, and make the core suspect them
+   * too. The gossip detector assumes that no process makes such lasting mistakes, so this would be an unfair test.
    */
   private crashNodesOutside(core: readonly NodeId[]): void {
     if (this.options.kind !== 'gossip') return

@@ -24,7 +24,10 @@ const steps = 120
  */
 const found = exhibitFlp(participants, steps)
 
-/** Replays a path, and returns the properties that its last state triggers: a decision, or the lack of one. */
+/**
+ * Replays a path of events, and returns the names of the model checker's properties that its last state triggers.
+ * `0 is decided` and `1 is decided` are triggered by those decisions, and `termination` by the lack of any.
+ */
 function propertiesAfter(path: readonly ToldStep[]): string[] {
   const space = flpSpace(found.inputs)
   const firstInitialState = 0
@@ -54,7 +57,8 @@ test('in both witness schedules, one process takes no steps and could have crash
 })
 
 test('Lemma 3: each of the nine pending messages and three timers can lead to a bivalent configuration', () => {
-  // `kept` lists the events of the initial configuration for which a schedule was found that keeps it bivalent.
+  // At the start, each of the three processes has sent three messages, and has set one timer. `kept` lists those of the
+  // 12 events for which a schedule was found that includes the event, and ends in a bivalent configuration.
   expect(found.kept).toHaveLength(12)
 })
 
@@ -71,7 +75,7 @@ test('a replay file with a thousand steps fits into 64 kB', () => {
 test('a run in which each message is delivered soon, and no process decides', () => {
   expect(found.path.length).toBeGreaterThanOrEqual(steps)
   expect(found.run.detours).toBeGreaterThan(0)
-  // No message waits for 40 steps.
+  // The run is fair: it does not avoid a decision by holding a message back for good.
   expect(found.run.longestWait).toBeLessThan(40)
   expect(propertiesAfter(found.path)).toEqual([termination])
 })
@@ -96,6 +100,7 @@ test('the scheduler delivers the oldest message, unless the result would be univ
   // A choice has the `oldest` pending event, the `valence` that this event would lead to, and the `next` event taken.
   const delayed = choices.filter((choice) => choice?.next !== choice?.oldest)
   const delivered = choices.filter((choice) => choice?.next === choice?.oldest)
+  // The search is deterministic, and delays the oldest event at three of these 30 steps.
   expect(delayed).toHaveLength(3)
   for (const choice of delayed) expect(choice?.valence).toMatch(univalent)
   for (const choice of delivered) expect(choice?.valence).toBe('bivalent')
@@ -105,8 +110,9 @@ test('docs/images/flp.svg shows a stage whose oldest event must be delayed', () 
   const tree = firstDetour(found.inputs)
 
   // The tree has one step for each configuration of the stage, with a branch for each event that is possible there.
-  const oldestFirst = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
-  expect(oldestFirst?.valence).toMatch(univalent)
+  // `waiting` is the oldest event. Taking it at once would lose bivalence, while every branch that is taken keeps it.
+  const branchWithoutDetour = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
+  expect(branchWithoutDetour?.valence).toMatch(univalent)
   for (const { branches } of tree.steps)
     expect(branches.find(({ isTaken }) => isTaken)).toMatchObject({ valence: 'bivalent' })
 

@@ -22,6 +22,9 @@ import { SimulatedValidator } from './simulated-validator.ts'
 import { excusedConflicts, situations } from './situations.ts'
 
 // Describes proof of stake to the simulator: how to create validators, what to check, and when a run may end.
+//
+// A "subject" is a system under test, and a "plan" is the script of one run, with its faults and settings. "Liars" are
+// Byzantine validators, and "situations" are coverage goals: states that at least some runs should reach.
 
 type Node = ParticipantNode<ProofOfStakeState>
 type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
@@ -63,6 +66,7 @@ function validatorSubject({ addChecks, clockError }: HonestNodeHooks): StakeSubj
     invariants: proofOfStakeInvariants,
     situations,
     liars: liarsOf,
+    // How many nodes may have clocks that are wrong by hours.
     farOffMax,
   })
 }
@@ -76,6 +80,7 @@ export const proofOfStakeSubject: StakeSubject = {
   play(plan, stage) {
     const settings = plan.settings as Json
     const options = optionsOf(settings, plan.nodes)
+    // In a "leap", some nodes' clocks jump hours ahead together, and soon return.
     const clockError = (id: NodeId): Milliseconds => leapOf(id, plan, options, stage.now())
     const run = validatorSubject({ addChecks: ruleChecks(options, stage), clockError }).play(plan, stage)
     const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => run.node(id)?.state ?? [])
@@ -86,18 +91,21 @@ export const proofOfStakeSubject: StakeSubject = {
     // Extend the run in place. The new `settled` calls the original one.
     const hasCoreProgressed = run.settled.bind(run)
     return Object.assign(run, {
+      // The two extra invariants: votes and blocks are stored before they are sent, and a wrong clock causes no vote
+      // for the distant future.
       invariants: [...run.invariants, durableFirst(liarsOf(settings)), noDistantVote(settings, options, stage.now)],
       situations: [...situations, ...excusedConflicts(options)],
       // Chooses the "core": the nodes that must make progress once the faults have ended.
       core: (candidates: readonly NodeId[]) => {
         const honest = candidates.filter((id) => run.takesPart(id) && !liarsOf(settings).includes(id))
-        // Different seeds should get different cores.
+        // Take the first nodes that hold two thirds of the stake. Rotating gives different seeds different cores.
         return supermajorityOf(rotated(honest, plan.seed), statesOf(plan.nodes), options)
       },
       // Whether the run may end: the core has made progress, or progress has become impossible.
       settled: (core: readonly NodeId[]) => {
         const states = statesOf(core)
-        // A split is not reported here. The safety invariant has examined it, and has failed unless it is excused.
+        // Progress is impossible if nodes have finalized conflicting blocks, or if the penalty for not voting (the
+        // "leak") has used up all stake. Whether such a conflict is a bug is for the safety invariant to decide.
         const isHopeless = haveSplit(statesOf(plan.nodes)) || states.some((state) => hasLeakedAll(state, options))
         return isHopeless || hasCoreProgressed(core)
       },

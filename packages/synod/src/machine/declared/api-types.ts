@@ -2,7 +2,10 @@ import type { InputOf, None, TypesOf } from './handler-types.ts'
 import type { AnswerOf, EffectOf } from '../reply.ts'
 
 // Derives the typed API that `replicate` and `connect` return from a machine's declared `commands` and `queries`. Each
-// of those functions is called a _handler_, and has the parameters (state, input, context).
+// of those functions is called a _handler_, and has the parameters (state, input, context). For example:
+//
+//     the declared command    add: (state, amount: number): string => …
+//     its type in the API     add: { input: number; result: string }
 
 /** The types of one command or query, as its caller sees them. */
 export interface CallTypes {
@@ -60,7 +63,8 @@ type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 /**
  * The `CallTypes` of each handler.
  *
- * The input is what the handler's schema accepts, or what the handler itself accepts if it has no schema.
+ * `Inputs` has the validation schemas, by the name of their handler. The input is what the handler's schema accepts, or
+ * the handler's own second parameter (`InputOf`) if it has no schema.
  *
  * The result has two possible types. Until the cluster has switched to this version, the previous version answers the
  * call. So if `Old`, which describes that version, has a handler with the same name, its result is included.
@@ -74,10 +78,10 @@ type CallsOf<Handlers, Inputs, Old> = {
   }
 }
 
-/** The `MachineApi` of a definition. `Old` is the API of its `previous` version. */
+/** The `MachineApi` of a machine with these declarations. `Old` is the API of its `previous` version. */
 export interface ApiOf<Commands, Queries, Inputs, Internal extends PropertyKey, Old extends MachineApi> {
   readonly commands: CallsOf<Commands, Inputs, Old['commands']>
-  /** Without any queries, TypeScript infers a dictionary with every string as a key. That is replaced by `None`. */
+  /** Without any queries, TypeScript infers a dictionary with every string as a key. The empty `None` replaces that. */
   readonly queries: string extends keyof Queries ? None : CallsOf<Queries, Inputs, Old['queries']>
   readonly internal: Internal
   /** Whatever any command passes to `emit`, in this version or the previous one. */

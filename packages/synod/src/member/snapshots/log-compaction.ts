@@ -37,9 +37,11 @@ const alwaysKeptFraction = 1 / 16
 export class LogCompaction {
   private readonly core: Core
   private readonly journal: CompactedJournal
+  /** Keeps the snapshot files, and knows which of them peers are fetching. */
   private readonly store: SnapshotStore
+  /** Writes one snapshot at a time, and compares the log's growth with the configured limits. */
   private readonly taker: SnapshotTaker
-  /** Position of the journal when the last snapshot began. */
+  /** The journal's position, in bytes, when the last snapshot began. */
   private journalPositionAtSnapshot = 0
   /** When the last snapshot began, and how long the member had spent on applying entries by then. */
   private began = { at: 0, applyTime: 0 }
@@ -116,6 +118,7 @@ export class LogCompaction {
     const { engine, options, ports } = this.core
     if (this.taker.busy) return
 
+    // The files that are newer than the adopted snapshot are still unconfirmed.
     const unconfirmed = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     // A hash serves as a random number that differs between members.
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
@@ -157,6 +160,7 @@ export class LogCompaction {
   removeSuperseded(snapshot: SnapshotId | undefined): void {
     const { engine } = this.core
     const { compacted, repairing } = engine.status
+    // `clear` deletes the files that this snapshot replaces, and not the snapshot itself.
     if (snapshot !== undefined) this.store.clear(snapshot)
 
     // `cut` releases the segments that are no longer needed. A released segment keeps its file until the file is
@@ -224,6 +228,7 @@ export class LogCompaction {
     if (!status.leading) return Infinity
 
     const peers = membersOf(status.membership).filter((id) => id !== options.self)
+    // `reached` says how much of the log a peer has.
     return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))
   }
 

@@ -36,8 +36,10 @@ export const initialHeartbeatState: HeartbeatState = { ...initialDetectorState, 
  * suspicion increases the timeout. Once it exceeds all later delays, the detector makes no more mistakes.
  *
  * The base class sends this process's own heartbeats, and keeps the list of suspects. This class has two timers for
- * each other process. `silence ID` fires when the process's timeout has passed, and starts a short grace period. `doubt
- * ID` fires at the end of that period, and the process is then suspected.
+ * each other process:
+ *
+ * - `silence ID` fires when the process's timeout has passed, and starts a short grace period.
+ * - `doubt ID` fires at the end of that period, and the process is then suspected.
  */
 export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> implements FailureDetector {
   static readonly promises: DetectorClass = {

@@ -40,7 +40,10 @@ import type { Progress } from './state.ts'
 // - `state.progress[member]` has the highest slot that the member has `accepted`, and the last `round` that it echoed.
 //
 // These rounds number the heartbeats, and have nothing to do with ballots. Each request carries `state.round`, and its
-// response echoes that number.
+// response echoes that number. The leader's ballot is `state.promised`.
+//
+// `env` is the host, the program that runs this protocol. `env.send` holds a message back until the records written
+// before it are on disk, and `env.sendAhead` sends at once.
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10
@@ -228,6 +231,7 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
 
     const ballot = state.promised
     const accepted = batch.map(({ slot, value }) => ({ slot, ballot, value }))
+    // Write the leader's own acceptance to its journal. `hardState` has the fields that every record repeats.
     record(paxos, { type: 'accepted', ...hardState(state), accepted })
     const slots = batch.map(({ slot }) => slot)
     env.send(env.self, { type: 'accepted', ballot, slots, decided: state.decided, round: state.round })
@@ -278,9 +282,10 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
   assert(state.role === 'leader', 'only a leader sends heartbeats')
 
+  beginHeartbeatRound(paxos)
+
   // Retry whatever else may be stuck: missing promises, required proposals, and the leader's own report of its
   // decisions during a membership change.
-  beginHeartbeatRound(paxos)
   prepareRest(paxos)
   proposeRequiredValues(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
@@ -291,7 +296,7 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
 
-    // If values are still queued on the link, this heartbeat overtakes them. `mayBeSyncing` must know that.
+    // If values are still queued on the link (`isInTransit`), this heartbeat overtakes them. `mayBeSyncing` must know.
     const progress = progressOf(paxos, follower)
     if (isInTransit(paxos.env, follower)) progress.overtakingRound = state.round
 
@@ -326,12 +331,12 @@ function lateSlots({ state }: MultiPaxosContext): Index[] {
  * order. So if it has responded to a heartbeat that was sent after the value, but not to the value, the value was lost.
  */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
-  // Without `backlog`, the host does not measure its links. They may then lose messages at any time, so an early copy
-  // is worth its cost.
+  // `env.backlog` tells whether values are queued on a link. A host without it does not measure its links. They may
+  // then lose messages at any time, so an early copy is worth its cost.
   if (paxos.env.backlog === undefined) return false
 
-  // The follower's latest response proves nothing if its heartbeat may have overtaken the value on the link. The value
-  // cannot still be on the link if the follower has accepted this slot or a later one.
+  // The follower's latest response is to the heartbeat `round`. That proves nothing if the heartbeat has overtaken
+  // queued values, and this value may be among them, because the follower has accepted only earlier slots.
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
   if (round <= overtakingRound && slot > accepted) return true
 
@@ -435,6 +440,7 @@ function decideChosen(paxos: MultiPaxosContext): void {
  */
 function stableIndex({ state }: MultiPaxosContext): Index {
   const { voters } = present(state.memberships.at(-1), 'a leader knows a membership').membership
+  // `committedIndex` returns the highest of these numbers that a majority of the voters has reached.
   const decidedByQuorum = committedIndex({ voters, outgoing: [] }, (id) => state.progress[id]?.decided)
   return Math.min(state.decided, decidedByQuorum)
 }
@@ -467,6 +473,7 @@ export function informSuccessor(paxos: MultiPaxosContext, to: NodeId): void {
  * transfer always needs the announcement at once.
  */
 function noClientWaits({ state }: MultiPaxosContext, to: NodeId, told: Index): boolean {
+  // Slots up to `compacted` have left the log, so their origins are unknown.
   if (to === state.transfer || told < state.compacted) return false
 
   for (let slot = told + 1; slot <= state.decided; slot++) {

@@ -3,12 +3,13 @@ import { membersOf, simpleMembership } from '../../core/index.ts'
 import { OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
 // Rare orders of events during a membership change. A new membership takes effect `alpha` slots after the slot that
-// holds it. A value with only a `term` is a no-op.
+// holds it. A value with only a `term` is a no-op, and the term is 0 if the no-op merely fills a slot.
 //
 // `OneMember` is member a of the voters a, b and c. The test plays its peers:
 //
 // - `campaign()` and `promise(from)` make it the leader.
-// - `accept(from, round, valuesBySlot, decidedSlot)` and `accepted(from, slots)` deliver a peer's message.
+// - `accept(from, round, valuesBySlot, decidedSlot)` delivers a leader's proposals, or a heartbeat if there are none.
+// - `accepted(from, slots)` delivers a follower's response. Such a response also reports the last `decided` slot.
 // - `settle()` delivers its messages to itself, and `take(type)` removes and returns those that it has sent.
 
 // A new voter starts as a learner, and the leader promotes it once it has caught up. Here the leader promotes d in the
@@ -27,14 +28,14 @@ test('a membership change builds on the one that has just been decided', () => {
 
   member.settle()
 
-  // d has caught up by the time that b's acceptance decides slot 3.
+  // d reports that it has decided slot 2, so it has caught up. Then b's acceptance decides slot 3, which adds e.
   const { promised: ballot, round } = member.state
   member.receive('d', { type: 'accepted', ballot, slots: [], decided: 2, round })
   member.accepted('b', [3])
 
-  // Every membership from slot 3 on has e, both among the adopted ones and in the log.
-  const [, , ...adoptedSinceSlot3] = member.state.memberships // Skips the initial one, and d's addition.
-  for (const adopted of adoptedSinceSlot3) expect(membersOf(adopted.membership)).toContain('e')
+  // Every membership from slot 3 on has e, both among the chosen ones and in the log.
+  const [, , ...chosenSinceSlot3] = member.state.memberships // Skips the initial one, and d's addition.
+  for (const chosen of chosenSinceSlot3) expect(membersOf(chosen.membership)).toContain('e')
   const [, , ...logFromSlot3] = member.state.log
   expect(logFromSlot3.flatMap((accepted) => accepted?.value.membership ?? [])).toMatchObject([
     { voters: ['a', 'b', 'c'], learners: ['d', 'e'] },
@@ -42,7 +43,8 @@ test('a membership change builds on the one that has just been decided', () => {
   ])
 })
 
-// Slot 2 removes c. With an `alpha` of 2, slot 3 is the last one that needs the old voters.
+// In the next two tests, a follows the leader b, which proposes these values for slots 1, 2 and 3. Slot 2 removes c.
+// With an `alpha` of 2, slot 3 is the last one that needs the old voters.
 const noOpOfNewLeader = { term: 1 }
 const removalOfC = { term: 1, membership: simpleMembership(['a', 'b']) }
 const fillingNoOp = { term: 0 }
@@ -74,7 +76,9 @@ test('a member under repair does not report its decisions', () => {
   member.accept('b', 1, proposals, 0)
   const unreadableRecords = 1
   member.restart(unreadableRecords)
-  // Both peers report, so a accepts values again. Their logs are longer, so its repair is not over.
+
+  // Both peers tell a what they have promised (`known`), so it may accept values again. But their logs reach slot 9,
+  // and a may have lost values up to there, so its repair is not over.
   for (const id of ['b', 'c'])
     member.receive(id, { type: 'tellPromise', promised: { round: 1, id: 'b' }, lastIndex: 9, memberships: [] })
   expect(member.state.repair).toMatchObject({ known: true })
@@ -82,6 +86,7 @@ test('a member under repair does not report its decisions', () => {
   member.take('accepted') // Discards the responses so far.
   member.accept('b', 1, proposals, 0)
   member.accept('b', 1, {}, 3)
+  // a has decided slot 3, but neither of its two responses says so.
   expect(member.state.decided).toBe(3)
   expect(member.take('accepted')).toMatchObject([{ decided: 0 }, { decided: 0 }])
 })

@@ -11,6 +11,7 @@ import { writeRefusal, type Refusal, type Request, type Requests } from './messa
 
 interface IntakeParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'enter' | 'sendToPeer'>
+  /** The commands that the leader's code declares. */
   readonly handlers: Handlers
   readonly executor: Pick<Executor, 'add'>
   readonly signals: Signals
@@ -20,11 +21,13 @@ interface IntakeParts {
  * With `execution: 'leader'`, every member sends its calls to the leader, which alone runs their commands. The intake
  * receives those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
  *
- * A member may send a call several times, in numbered _attempts_. A refusal promises that one attempt will never be
- * applied. That promise would be false if the message were a duplicate, and its first copy had been accepted. So the
- * intake ignores an attempt unless it is sure to be the first to see it:
+ * A call is identified by its sender's `session` and a `sequence` number. A member may send the same call several
+ * times, in numbered _attempts_, and a refusal promises that one attempt will never be applied.
  *
- * - The attempt must be addressed to the term that this very process has led last. An attempt for another term may have
+ * Suppose that the network delivered an attempt twice, and that the first copy was accepted. Refusing the second copy
+ * would then be a false promise. So the intake ignores an attempt unless it is sure to be the first to see it:
+ *
+ * - The attempt must be addressed to the last term in which this process has led. An attempt for another term may have
  *   been accepted by another leader, or by this member before a restart.
  * - Its number must be higher than all that have arrived from its sender in that term.
  */
@@ -66,7 +69,7 @@ export class Intake implements CallOwner {
     const unseen = requests.filter(({ command }) => attemptNumber > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attemptNumber)
 
-    // During a deployment, the sender's code may differ from the leader's. The check needs this to compare them.
+    // During a deployment, the sender's code may differ from the leader's. `checkedCommand` uses this to compare them.
     const context = { handlers, senderVersion: codeVersion, leader: nameIn(member.self) }
     const now = member.now()
     for (const request of unseen) {
@@ -88,7 +91,7 @@ export class Intake implements CallOwner {
       const command = checkedCommand(request, context)
       if (!isInstance(command, Promise)) return this.accept({ ...attempt, command })
 
-      // The promise settles outside the member's own processing, so the result has to go through `member.enter`.
+      // The promise settles outside the member's handling of events. `member.enter` runs a callback as such an event.
       void command.then(
         (checked: CommandOperation) => member.enter(() => this.accept({ ...attempt, command: checked })),
         (error: unknown) => member.enter(() => this.refuseOrRethrow(attempt, error)),

@@ -46,8 +46,9 @@ class Flight implements MachineContext {
 }
 
 /**
- * With `execution: 'leader'`, the leader executes each job's command, and proposes a _run_: an operation with the
- * command's writes and its outcome. This class proposes those operations, and follows them until they are applied.
+ * With `execution: 'leader'`, each call and each due timer is a _job_. The leader executes the job's command, and
+ * proposes a _run_: an operation with the command's writes and its outcome. This class proposes those operations, and
+ * follows them until they are applied.
  *
  * The runs in flight form a chain. Suppose that runs 1, 2 and 3 are in flight, each made on the writes of those before
  * it, and that run 1 is lost. Runs 2 and 3 must then have no effect either. To ensure that, each run leaves a unique
@@ -77,13 +78,18 @@ export class RunChain {
     return this.flights.length < inFlightMax && this.bytesInFlight < bytesInFlightMax
   }
 
-  /** Repeats the writes of the runs in flight in a new transaction. The chain breaks if one will not be applied. */
+  /**
+   * Prepares a new `speculation`, the temporary transaction in which the leader executes further commands. Those must
+   * see the runs in flight. So this repeats the runs' writes in it, and notes their calls and timers in `uncommitted`.
+   * The chain breaks if that shows that the members will not apply one of the runs.
+   */
   replay(speculation: Speculation, uncommitted: Uncommitted): void {
     this.isBroken = !this.replayFlights(speculation, uncommitted)
   }
 
   private replayFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
     for (const { operation, hasLanded } of this.flights) {
+      // The other type, `repeat`, only asks for the outcome of an earlier call, and has no writes.
       if (hasLanded || operation.type !== 'run') continue
       if (!speculation.follow(operation)) return false
       uncommitted.add(operation)
@@ -95,6 +101,7 @@ export class RunChain {
     const flight = new Flight(this, job, operation)
 
     this.flights.push(flight)
+    // `sendAccepted` proposes the operation even while the member is closing, and returns its encoded size.
     flight.bytes = this.parts.member.sendAccepted(operation, flight)
     this.bytesInFlight += flight.bytes
   }

@@ -68,13 +68,15 @@ export function mayRaise(membership: Membership, level: number): boolean {
   const consentKind = reservedKinds.get(Math.min(level, reservedKinds.size))
   if (consentKind === undefined) return false
 
-  // An early build sees the raise as a switch of the version, and skips a switch that it finds invalid. A member that
-  // has gone back to such a build must stop at the raise instead. So the raise has to pass that build's two checks.
+  // A member that has gone back to an early build must stop at the raise. That build sees the raise as a switch of the
+  // version, and would just skip an invalid one. So the raise has to pass that build's two checks of a switch:
+  // 1. `isMajorityKind`: most voters advertise this kind for the version.
+  // 2. `maySwitch`: most voters have the version, and no member is known to prevent the switch.
   const isValidSwitch =
     isMajorityKind(membership, reservedVersion, consentKind) && maySwitch(membership, reservedVersion)
 
-  // Higher levels also need the members to name them as supported. Level 1 must not, because build 467ed4c1 raises to
-  // level 1 after those two checks alone, and this release has to reach the same answer.
+  // Levels above 1 have a third check: the members must name the level as supported. Level 1 is exempt, because build
+  // 467ed4c1 raises to it after the first two checks alone, and this release has to reach the same answer.
   return isValidSwitch && (level === 1 || levelSupport.mayRaise(membership, level))
 }
 
@@ -97,6 +99,7 @@ export function upgradeStageOf(membership: Membership, member: NodeId): UpgradeS
 
 /** Whether a member knows about levels, but consents to none. That is how its option `holdUpgrade` shows. */
 export function isHolding(membership: Membership, member: NodeId): boolean {
+  // A member's "contact" is its encoded metadata.
   const { features } = readContact(membership.contacts[member])
   const supportsRaises = (levelSupport.of(membership, member) ?? 0) > 0
   return supportsRaises && !consentFeaturesUpTo(newestLevel).some((feature) => features.includes(feature))

@@ -6,9 +6,12 @@ import { simulateReplicas } from './simulate-replicas.ts'
 
 // Members compare checksums of their states, so they never differ silently: one that differs from the majority stops.
 //
-// The machine sums its commands, and members with different local values diverge at the command `addLocalValue`.
+// The machine `sumWithLocalValue(n)` sums its commands, but adds n for the special command `addLocalValue`. Members
+// with different values of n therefore diverge at that command.
+//
 // `replicas.deploy(member, machine)` restarts a member with other code, by default the simulation's option `machine`.
-// `replicas.replica()` without a name returns any running member.
+// `replicas.replica()` without a name returns any running member. A member that stops by itself sets `replicas.fault`,
+// which fails the simulation. `expectedStop` waits for such a stop, clears the fault, and returns the reason.
 
 /** Two runs without random faults. */
 const calm = { seeds: 2, disturbances: false }
@@ -34,6 +37,7 @@ test.each(engines)(
       const secondStop = await expectedStop(replicas, 'c')
       expect(secondStop?.message).toContain('an earlier run marked this member as diverged')
 
+      // The majority is unaffected: four times 1, plus its local value 1.
       expect(await replicas.replica('a').read()).toBe(5)
     })
   },
@@ -41,6 +45,7 @@ test.each(engines)(
 
 test.each(engines)('an idle cluster stops writing: $engine', async (setting) => {
   await simulateReplicas({ ...calm, ...setting, machine: sumWithLocalValue(1) }, async (replicas) => {
+    // Comparing checksums must come to an end, even though c is down and can no longer take part.
     for (let i = 0; i < 3; i++) await replicas.replica().propose(1)
     replicas.crash('c')
     await replicas.sleep(8000)
@@ -49,7 +54,7 @@ test.each(engines)('an idle cluster stops writing: $engine', async (setting) => 
     await replicas.sleep(6000)
     const after = replicas.replica('a').metrics()
 
-    // An election writes one entry.
+    // The log may grow only through elections, each of which writes one entry.
     expect(after.decidedIndex - before.decidedIndex).toBeLessThanOrEqual(after.term - before.term)
   })
 })
@@ -67,7 +72,7 @@ test('two members that differ serve nothing until the third decides', async () =
     replicas.deploy('b', sumWithLocalValue(2))
     await replicas.sleep(500)
 
-    // Calls to them wait.
+    // Calls to them wait, even a local read. (`String` is just an arbitrary function of the state.)
     const a = replicas.replica('a')
     const b = replicas.replica('b')
     const calls = Promise.allSettled([a.read(), b.read(), b.read(String, { consistency: 'local' }), b.propose(1)])
@@ -81,12 +86,14 @@ test('two members that differ serve nothing until the third decides', async () =
     // This stop is expected, so it must not fail the simulation.
     replicas.fault = undefined
     const refused = { reason: { name: 'Rejected' } }
+    // a reads the first command's 1, plus its local value 1.
     expect(await calls).toMatchObject([{ value: 2 }, refused, refused, refused])
   })
 })
 
 test.each(engines)('all members stop if no majority agrees: $engine', async (setting) => {
   await simulateReplicas({ ...calm, ...setting, seeds: 6, machine: sumWithLocalValue(1) }, async (replicas) => {
+    // Each member gets a different local value.
     for (const [i, member] of replicas.members.entries()) replicas.deploy(member, sumWithLocalValue(i))
     const all = replicas.members.map((member) => replicas.replica(member))
     for (const replica of all) await replica.read()
@@ -132,6 +139,7 @@ test('a simulation fails if its last command makes the members differ', async ()
 })
 
 test('the cluster does not switch while its members have different migrations', async () => {
+  // The cluster starts with version 0, `previous`. A switch to version 1 converts the state with `migrate`.
   const previous = sumWithLocalValue(1)
   const doubling = versioned({ ...previous, version: 1, previous, migrate: (total: number) => total * 2 })
   const tripling = versioned({ ...previous, version: 1, previous, migrate: (total: number) => total * 3 })

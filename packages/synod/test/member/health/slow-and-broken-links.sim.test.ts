@@ -9,6 +9,7 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('nothing is reported if a round trip takes a third of the election timeout', () => {
+    // The latency is for one direction.
     const cluster = new HealthCluster(engine, { latency: electionTimeout / 6 })
     cluster.run(2 * electionTimeout)
 
@@ -44,7 +45,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.dropMessages({ from: first, to: second })
     cluster.run(7 * electionTimeout)
-    // Both followers reach the leader, which counts the first of them, and reports the other.
+    // Both followers still reach the leader. But if it failed, they could not elect another, so the tolerance is 0. The
+    // leader counts the first follower as healthy, and reports the second.
     expect(cluster.healthSeenBy(cluster.leaderId)).toEqual({ tolerance: 0, [second]: 'partitioned' })
 
     cluster.heal()

@@ -5,9 +5,9 @@ import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
 // When an operator moves leadership away from the preferred member with `transfer`, the priorities do not undo that for
 // 300 election timeouts.
 //
-// A new cluster is already running, and has the leader `leaderId`. `runTimeouts(n)` runs for n election timeouts.
-// `priorityTransfers` lists the target of each transfer that a priority has caused. `present(id)` returns a running
-// member.
+// The cluster starts with the leader a, which has the highest priority. `leaderId` is the current leader, and
+// `present(id)` returns a running member. `priorityTransfers` lists the target of each transfer that a priority has
+// caused.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test("an operator's choice lasts for 300 election timeouts, even if the previous leader restarts", () => {
@@ -17,6 +17,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.run(electionTimeout / 10)
     cluster.restartAfterFourTimeouts('a')
 
+    // About 294 of the 300 timeouts have passed after this, so a gets its leadership back within ten more.
     cluster.runTimeouts(290)
     expect(cluster.leaderId).toBe('c')
     expect(cluster.priorityTransfers).toEqual([])
@@ -26,11 +27,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test("a crash just after leadership was moved back does not count as an operator's choice", () => {
     const cluster = startLedByPreferredA(engine)
 
+    // The operator moves leadership to c, and back. At the first transfer, a tells its peers that it leaves on request.
     expect(cluster.present('a').transfer('c')).toBe(true)
     cluster.runTimeouts(4)
     expect(cluster.present('c').transfer('a')).toBe(true)
     cluster.run(electionTimeout / 10)
 
+    // If the peers still believed that, the next leader would stay for 300 timeouts, as the operator's choice.
     cluster.kill('a')
     cluster.runTimeouts(3)
     cluster.start('a')

@@ -12,6 +12,9 @@ import {
 //
 // A new cluster is already running, and has the leader `leaderId`. `problemsDuring` runs for some election timeouts,
 // and returns the problem that each member has reported of itself. `present(id)` returns a running member.
+//
+// The replicated state is a list of the written values. A write's `outcome` is a number once it has succeeded, and a
+// read has its `list` once it was served.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('a write that takes longer than the request timeout succeeds if slow disks explain it', () => {
@@ -22,7 +25,8 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     writeInBackground(cluster, cluster.leaderId)
     cluster.run(3 * requestTimeout)
 
-    // The second of these writes must wait for the sync of the first, and then for its own.
+    // The second of these writes must wait for the sync of the first, and then for its own. Each sync takes 0.7 request
+    // timeouts, so the two together take longer than one.
     writeInBackground(cluster, cluster.leaderId)
     cluster.run(electionTimeout)
     const second = cluster.startPut(cluster.leaderId, 0)
@@ -55,6 +59,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.present(cluster.leaderId)
     const [follower = ''] = cluster.followers()
+    // The leader is cut off, so only the signs that the test gives it can confirm this read.
     cluster.isolate(cluster.leaderId)
     const read = cluster.startRead(leader.options.self)
     cluster.run(electionTimeout / 5)
@@ -77,9 +82,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('under a steady load, no write takes much more than two slow syncs', () => {
     const cluster = new HealthCluster(engine)
     const durations: number[] = []
+    // `slowSync` is three election timeouts. First make sure that a single write succeeds at each member.
     setSyncTime(cluster, cluster.members, slowSync)
     expectWritesAt(cluster, cluster.members)
 
+    // Ten writes arrive during each sync. Each should wait only for the sync in progress, and then for its own.
     for (let i = 0; i < 100; i++) {
       const sentAt = cluster.now
       writeInBackground(cluster, cluster.leaderId, () => void durations.push(cluster.now - sentAt))

@@ -29,6 +29,7 @@ test('three members that agree are healthy', () => {
 })
 
 test('an even number of voters causes a warning', () => {
+  // Four voters tolerate no more failures than three.
   const fourVoters = voters(4)
   const answers = fourVoters.map(({ id }) => responding(id))
 
@@ -36,6 +37,7 @@ test('an even number of voters causes a warning', () => {
 })
 
 test('a running member that is unhealthy does not count, even if it claims to be healthy', () => {
+  // m1 and m2 report that m3's disk has stalled, while m3 reports itself as healthy.
   const stalled = { tolerance: 0, conditions: [{ id: 3n, condition: 'disk-stalled' }] }
   const healthy = { tolerance: 1, conditions: [{ id: 3n, condition: 'healthy' }] }
   const answers = [responding(3n, healthy), responding(1n, stalled), responding(2n, stalled)]
@@ -68,7 +70,8 @@ test('writes fail if too many disks are full, although all members are running',
 test('disaster recovery is not advised while a member has a leader', () => {
   const answers = [responding(2n), unreachable(1n), unreachable(3n)]
 
-  // Recovery is advised only with a `problem quorum`.
+  // m2 still follows m1, so the quorum may only be out of the doctor's reach. That is a warning, and recovery is
+  // advised only if the status is `problem`.
   expect(unhealthyChecks(answers)).toContain('warning quorum')
 })
 
@@ -104,6 +107,7 @@ test.each([
   })
 })
 
+// PBFT tolerates f faulty members among 3f + 1 or more. With n members, a quorum is more than (n + f) / 2 of them.
 test.each([
   { size: 4, running: 4, status: 'ok', found: '3 are needed: 1 more failure can be tolerated' },
   { size: 5, running: 4, status: 'warning', found: '4 are needed: 0 more failures can be tolerated' },

@@ -23,10 +23,7 @@ export interface OpenRead {
   readonly member: NodeId
   /** The highest index that any member had decided when the read arrived. */
   readonly decided: Index
-  /**
-   * Tracks the read's "witnesses". The member at which the read arrived is the first witness. Any member that receives
-   * a message which a witness sent after becoming one is a witness too.
-   */
+  /** The members that have heard of the read (its "witnesses"), and who knows of them. `ReadChecks` has an example. */
   readonly witnesses: ReadWitnesses
   /** For each witness, the lowest term in which it has been since it became one. */
   readonly terms: Map<NodeId, Term>
@@ -49,10 +46,14 @@ export interface Serving {
  * A read that breaks a condition returns stale data only if other faults coincide, so the clients' history would rarely
  * reveal it.
  *
- * For the second condition, the checks trust none of the engine's counters. They follow the messages themselves, and so
- * cover every way of confirming a read. Suppose that a read arrives at the leader a, which then sends any message to b.
- * That makes b a witness. When b's next message arrives, a "knows" that witness. Once a knows a quorum of witnesses,
- * the read counts as confirmed at a, and then at every member that a's later messages reach.
+ * For the second condition, the checks trust none of the engine's counters, and follow the messages themselves. A
+ * member is a "witness" of a read once any chain of messages leads to it from the read's arrival. For example, with the
+ * voters a, b and c:
+ *
+ *     A read arrives at the leader a.   a is the first witness.
+ *     a sends any message to b.         b is a witness too.
+ *     b sends any message to a.         a "knows" the witnesses a and b. That is a quorum: the read is confirmed at a.
+ *     a sends any message to c.         The read is confirmed at c too.
  */
 export class ReadChecks {
   private readonly context: ReadChecksContext
@@ -142,8 +143,8 @@ export class ReadChecks {
     // Condition 1. `markInForce` tells the simulator that this run has put a check to the test.
     this.indexCheck.markInForce()
     if (Math.min(readIndex, applied) < decided) {
-      const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
-      this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
+      const whatHappened = `${member} served a read with read index ${readIndex}, after applying ${applied}`
+      this.indexCheck.fail(`${whatHappened}, but ${decided} was decided before the read arrived`)
       return
     }
 
@@ -151,8 +152,8 @@ export class ReadChecks {
     if (this.context.electorate(member).voters.length > 1) this.quorumCheck.markInForce()
     if (!witnesses.knowsConfirmation(member)) {
       const heard = witnesses.knownTo(member).join(', ')
-      const served = `${member} served a read that no quorum had confirmed`
-      this.quorumCheck.fail(`${served}: since it arrived, ${member} has heard only of ${heard}`)
+      const whatHappened = `${member} served a read that no quorum had confirmed`
+      this.quorumCheck.fail(`${whatHappened}: since it arrived, ${member} has heard only of ${heard}`)
     }
   }
 
@@ -164,7 +165,7 @@ export class ReadChecks {
 
   /**
    * Whether the leader has heard from a majority that was still in its term, or an earlier one, after the read arrived.
-   * No later leader can then have existed at the read's arrival.
+   * A later leader needs the votes of a majority in a later term, so none can have existed at the read's arrival.
    */
   private hasHeardMajority({ witnesses, terms }: OpenRead, leader: NodeId, term: Term): boolean {
     // Treat each such witness as a vote, so that `voteResult` can apply the rules for quorums.

@@ -14,6 +14,14 @@ import { forgeRequest } from './forged-requests.ts'
 // How a Byzantine replica alters single messages in simulated runs, for the attacks `stale`, `huge` and `wrong-state`.
 // It signs with its own key, for example through `signedPhase`, which creates a pre-prepare, a prepare or a commit.
 // `env.choose(n)` draws a random integer below n.
+//
+// Besides the messages of the PBFT paper, there are these:
+//
+//     status                          the sender's progress
+//     stabilized                      proof that a checkpoint is stable
+//     fetch, fetchRequest, entries    ask for missed requests, and supply them
+//     askCommitted, tellCommitted     ask and tell how far a replica has voted to commit, for a read
+//     offer, vouch                    offer a snapshot, and confirm by signature that it is correct
 
 /** The stable checkpoint of a replica that has executed nothing. */
 const initialCheckpoint = initialState([]).stable
@@ -60,6 +68,7 @@ export function withHugeNumbers(attacker: Attacker, message: SingleMessage): Mes
   const hugeNumber = 2 ** 40 + attacker.env.choose(2 ** 20)
   switch (message.type) {
     case 'request':
+      // `forgeRequest` makes up a request in the attacker's own name. The number is that of the request.
       return forgeRequest(attacker, hugeNumber)
     case 'prePrepare':
     case 'prepare':

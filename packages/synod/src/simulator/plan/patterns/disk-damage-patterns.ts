@@ -6,11 +6,16 @@ import { faultsAt, type Pattern } from './pattern.ts'
 // Patterns for strikes (scripted sequences of faults) that damage the disk of one member, the `frail` one. The step
 // `truncation` crashes it, and its journal loses its last writes. Its peers must then repair it.
 //
-// A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. With `of`, the event
-// counts only at that member. The step's fault lasts `for` milliseconds, while the next step already begins.
-// The `actor` is the member at which the awaited event happened, `firstLeader` led when the strike began, and
-// `follower` is one other voter. `partition` cuts the links between a `group` and the other members, and `hold` delays
-// their messages. `only` and `except` narrow down the other members, and `heal` ends the strike's partitions.
+// How to read a step (strikes.ts has the full list):
+//
+//     on, of, after   It waits for the event `on`, at the member `of`, and then for `after` milliseconds.
+//     for             How long its fault lasts. The next step begins meanwhile.
+//     group           The members whose links a `partition` cuts, or whose messages a `hold` delays.
+//     only, except    Narrow down the members at the other end of those links.
+//     resets          Whether a partition also closes the connections, so that both sides notice it at once.
+//
+// Members are named by role. The `actor` is where the awaited event happened, `firstLeader` led when the strike began,
+// and `follower` is one other voter.
 //
 // The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
 // suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
@@ -23,7 +28,8 @@ export function voteLossSteps(generator: StepGenerator): Step[] {
   const holdTime = generator.time(2, 4)
 
   return [
-    // Only the frail member receives the candidate's request for votes.
+    // Only the frail member receives the candidate's request for votes. The others' messages are held for the whole
+    // time (`window`), and no `copies` get through.
     {
       on: 'campaign',
       type: 'hold',
@@ -36,9 +42,11 @@ export function voteLossSteps(generator: StepGenerator): Step[] {
     },
     // The frail member votes, and loses the record of its vote.
     { on: 'vote', of: 'frail', ...generator.truncation() },
+    // End any partition with which an earlier step has caused the election.
     { type: 'heal' },
     // The candidate, which alone knows of that vote, is cut off during the repair.
     { type: 'partition', group: ['candidate'], direction: 'both', resets: false, for: generator.briefOrLong() },
+    // Clients send a burst of requests to the old leader, both during the repair and after it.
     generator.requests('firstLeader'),
     { on: 'repaired', ...generator.requests('firstLeader') },
   ]
@@ -60,6 +68,7 @@ export const forgottenEntries: Pattern = (generator) => [
 
 /** The frail member is damaged at any moment, and the repair is disturbed. */
 export const duringRepair: Pattern = (generator) => {
+  // `stream` is the source of random numbers.
   const { stream } = generator
   const damageInElection = (): Step[] => [
     generator.election(),
@@ -72,6 +81,7 @@ export const duringRepair: Pattern = (generator) => {
 
   const damage = chance(stream, 0.5) ? damageInElection() : damageInWrites()
   const secondDamage: Step[] = chance(stream, 0.3) ? [{ after: generator.brief(), ...generator.truncation() }] : []
+  // `faultsAt` adds one or two random faults, each at one of these events.
   return [...damage, ...faultsAt(generator, ['repairBegan', 'repaired']), ...secondDamage]
 }
 
@@ -84,7 +94,8 @@ export const lateWitness: Pattern = (generator) => {
 
   return [
     { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: lostPeriod },
-    // Take a copy of the disk now, and restart the member on that copy at the end of the period.
+    // Take a copy of the disk now, and restart the member on that copy at the end of the period. Each of these steps
+    // crashes the member, for just 1 ms.
     { type: 'copy', for: 1 },
     { after: lostPeriod, type: 'revert', for: 1 },
     // From now on, the member reaches everyone except the witness.
