@@ -15,6 +15,7 @@ test('a mirror serves during an outage and catches up, as do watches that were a
     const cache = await app.mirror({ prefix: 'price/' }, { retry: true })
     const nextChange = async ({ retry }: { retry: boolean }): Promise<unknown> =>
       app.watch('price/tea', { from, retry }).next()
+    // There are three watches. Two have `retry`: one starts now, and one during the outage. The third lacks it.
     const retrying = [nextChange({ retry: true })]
     const notRetrying = nextChange({ retry: false }).catch((error: unknown) => error)
 
@@ -32,6 +33,7 @@ test('a mirror serves during an outage and catches up, as do watches that were a
     await sleep(reactionMs)
 
     expect(cache.get('price/tea')?.value).toBe('4')
+    // Both retrying watches have seen the new price. The outer `value` is that of the iterator's result.
     const change = { value: { changes: [{ value: '4' }] } }
     expect(await Promise.all(retrying)).toMatchObject([change, change])
   }))

@@ -7,7 +7,8 @@ import { connect, LeaseLost } from '../api/index.ts'
 import type { Client } from '../api/index.ts'
 
 // A lock is a key attached to a lease of `ttl` seconds. If either may be gone, the lock's `signal` must abort before
-// the next client acquires the lock. A blocked event loop alone must not lose it.
+// the next client acquires the lock. A blocked event loop alone must not lose it, because the client renews its leases
+// on a separate thread.
 
 /** A member that grants leases as short as a second. */
 const node = new OneNode({ heartbeatInterval: 50, electionTimeout: 500 })
@@ -54,6 +55,7 @@ test('pitfall G4: a client whose lease ended while it waited gets the lock only 
 })
 
 test('a partitioned holder is notified before the next client acquires the lock', async () => {
+  // Only the holder connects through this TCP proxy.
   const proxy = await wayTo(node.port)
   const other = connect(proxy.url, { timeout: 1000 })
   onTestFinished(() => other.close())
@@ -65,6 +67,7 @@ test('a partitioned holder is notified before the next client acquires the lock'
   const next = await waiting
 
   expect(held.signal.reason).toBeInstanceOf(LeaseLost)
+  // A lock's token is the revision at which it was acquired.
   expect(next.token).toBeGreaterThan(held.token)
   await next.release()
 })

@@ -14,11 +14,12 @@ describe('endpoints', () => {
       run(['get', 'a', '--endpoints', '127.0.0.1:2'], { env }),
     ])
 
+    // Nothing listens at either port, so each error names the endpoint that the command has tried.
     expect(fromVariable.stderr).toContain('http://127.0.0.1:1:')
     expect(fromFlag.stderr).toContain('http://127.0.0.1:2:')
   })
 
-  test('if no server listens, a write fails definitely', async () => {
+  test('if no server listens, a write and a read fail definitely, and name the endpoint', async () => {
     const port = await freePorts(1)
     const endpoints = `127.0.0.1:${port}`
 
@@ -27,6 +28,7 @@ describe('endpoints', () => {
       ['get', 'a'],
     ]) {
       const { code, stderr } = await runHere([...args, '--endpoints', endpoints])
+      // Code 1 means that the request was certainly not applied. An unknown outcome has an exit code of its own.
       expect(code).toBe(1)
       expect(stderr).toContain(`http://${endpoints}`)
       expect(stderr).toContain('Is it running?')

@@ -19,7 +19,10 @@ export function automaticCredentials(config: ServerConfig): {
   const forClients = clientHosts(config).map(({ host }) => host)
   const forPeers = peerHosts(config).map(({ host }) => host)
 
-  // Nobody can verify these certificates, so neither port checks the other side, and no member names are needed.
+  // `autoTls.clients` and `autoTls.peers` are each port's TLS protocol settings, or undefined without the flag.
+  //
+  // Nobody can verify these certificates, so neither port checks the other side. For the same reason, `firstNames` is
+  // empty: it would list the initial members' names, against which their certificates are checked.
   return {
     clients: autoTls.clients && { ...selfSigned(name, forClients, autoTls.clients), requiresCertificate: false },
     peers: autoTls.peers && { ...selfSigned(name, forPeers, autoTls.peers), firstNames: {}, trustsAnybody: true },
@@ -50,6 +53,7 @@ function selfSigned(
     context: () => context,
     // The certificate is never renewed, so the listener is ignored, and the function that removes it does nothing.
     onRenewed: () => () => undefined,
+    // This would return a reason to refuse the other side's certificate. There never is one.
     refuses: () => undefined,
   }
 }

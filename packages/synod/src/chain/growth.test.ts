@@ -89,6 +89,7 @@ test('blocks that were decided before a restart do not stay open', () => {
 
 test('pending payments are not checked again after a block that has no payment by their payer', () => {
   const node = nodeWithLongChain()
+  // The pool holds the payments that wait for a block, and the ledger has the accounts after the newest block.
   const { pool, ledger } = node.chain
   const order = { chain: '0', from: 'p', to: 'shop', amount: 1, expiry: 2 * length, signature: new Uint8Array() }
   for (let sequence = 1; sequence <= 100; sequence++) pool.take({ ...order, sequence })
@@ -102,13 +103,16 @@ test('pending payments are not checked again after a block that has no payment b
   expect(pool.account('p')).toEqual({ balance: ledger.account('p').balance - 100, sequence: 100 })
 })
 
+// Skipping that check must not keep an expired payment in the pool.
 test('a pending payment is dropped with the block at its expiry', () => {
   const node = nodeWithLongChain()
+  // `expiry` is the last height that may include the payment. The next block has that height, and is empty.
   const order = { chain: '0', from: 'p', to: 'shop', amount: 1, sequence: 1, expiry: length + 1 }
   node.chain.pool.take({ ...order, signature: new Uint8Array() })
 
   placeBlock(node, blockAt(length + 1))
   const moved = node.chain.moveTo(`${length + 1}`)
 
+  // `refused` lists the payments that the pool has dropped.
   expect(moved?.refused).toMatchObject([order])
 })

@@ -4,7 +4,10 @@ import { reply } from './index.ts'
 import type { Machine } from './index.ts'
 
 // Goal: a snapshot carries sessions and effects along with the user's state. Method: apply commands to one machine, as
-// `log.command(session, sequence, command)`, and copy it to another. A repeated sequence number is a retry.
+// `log.command(session, sequence, command)`, and copy it to another.
+//
+// A member numbers its commands within a _session_, which stores their outcomes. A repeated sequence number is a retry:
+// it gets the stored outcome, or `forgotten` if the command was applied but the snapshot has left out its answer.
 //
 // `apply` may return `reply(state, answer, effects)`. Effects are numbered from 1, and kept until they are `performed`.
 
@@ -41,8 +44,8 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
   expect(copy.state.size).toBe(3)
 })
 
-// A _rich_ value is one beyond JSON, such as a Set, a Date or a bigint. `log.strict` applies a command as current builds
-// propose it, and `log.command` as the earliest builds did.
+// A _rich_ value is one beyond JSON, such as a Set, a Date or a bigint. `log.strict` applies a command as current
+// builds propose it, and `log.command` as the earliest builds did.
 test('rich results and effects survive a snapshot, but only those of strict commands', () => {
   const machine = {
     initial: () => 0,

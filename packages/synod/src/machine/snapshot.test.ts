@@ -12,7 +12,8 @@ const head =
 /** Reads a snapshot with this head and an empty state, and returns the parsed head. */
 function restore(text: string): unknown {
   let restored: unknown
-  // The sink passes the head to its first callback, which returns the sink for the rest of the snapshot.
+  // `MachineSink` passes the head to `onHead`, which returns the sink for the rest of the snapshot. That sink's
+  // callback runs last, so `restored` is set only if the whole snapshot was read.
   const onHead = (parsedHead: unknown): PieceSink =>
     new PieceSink(() => {
       restored = parsedHead
@@ -37,6 +38,7 @@ test.for([
   { what: 'effect number', field: '[[7' },
   { what: 'next digest', field: '"next":9' },
 ])('a head whose $what overflows is rejected', ({ field }) => {
+  // For example, `"commands":8` becomes `"commands":8e999`.
   const overflowing = head.replace(field, `${field}e999`)
 
   expect(() => restore(overflowing)).toThrow('invalid head')

@@ -48,6 +48,7 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
     explain: (failure) => new TypeError(explain(failure, options, seeds.length)),
   })
 
+  // `checkJoin` runs only when a member joins. An identity that was read from the directory needs the same checks.
   if (nameIn(identity.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(identity.self)}, not to ${node}`)
   checkKey(identity.self, options)
@@ -65,6 +66,7 @@ export function initialIdentity({
   publicKeys,
 }: Pick<IdentityOptions, 'node' | 'engine' | 'urls' | 'publicKeys'>): MemberIdentity {
   const names = Object.keys(urls).toSorted()
+  // A contact is a member's metadata in the membership: here, its name and its address.
   const contacts = names.map((name) => [name, writeContact({ name, peerUrls: [urls[name] ?? ''] })])
 
   const identifying: unknown[] = ['synod replicate', engine, names.map((name) => [name, urls[name]])]

@@ -15,7 +15,11 @@ import { Waits } from './waits.ts'
 /** A member with any engine. */
 export type MachineMember = Member<unknown, unknown, MachineContext>
 
-/** The result of an applied operation. `outcome` is undefined if the session in which it was proposed has expired. */
+/**
+ * The result of an applied operation. A member numbers its commands within a _session_, so that a repeated command is
+ * applied only once. `outcome` is undefined if the command's session has expired. `session` is the ID of the newest
+ * session, which matters only to an operation that has just opened one.
+ */
 export interface Applied {
   readonly outcome: Outcome | undefined
   readonly session: number
@@ -42,8 +46,10 @@ export class LocalMember {
   readonly enter: MemberHost['enter']
   readonly now: MemberHost['now']
   private readonly member: MachineMember
+  /** Its `rules` say which features all members support, and therefore how an operation may be encoded. */
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
+  /** The events through which the parts of a replica wake each other. */
   private readonly signals: Signals
   /** A _call_ is a request to the member whose promise has not settled yet. This has each call's `settle` function. */
   private readonly calls = new Set<(failure: Failure) => void>()
@@ -140,6 +146,9 @@ export class LocalMember {
   publish(description: MemberDescription): void {
     this.member.publish(description)
   }
+
+  // The member responds to a request by calling one callback of its _context_: `applied` for an operation, `readable`
+  // for a read, or `failed`. Either success shows that the member has caught up, which the signal `completed` reports.
 
   /** Proposes an operation, and waits until this member has applied it. */
   async submit(operation: Operation): Promise<Applied | Failure> {

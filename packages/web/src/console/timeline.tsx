@@ -9,7 +9,10 @@ const spanMaxMs = 3_600_000
 
 type State = 'leader' | 'follower' | 'leaderless' | 'unhealthy' | 'unreachable' | 'absent'
 
-/** A member's state in one moment of the cluster's history. It is used as a CSS class. */
+/**
+ * A member's state in one moment of the cluster's history. It is used as a CSS class. The history is recorded by the
+ * member that serves the console, oldest moment first. A moment lasts from `ago` milliseconds ago until the next one.
+ */
 export function stateIn(moment: Moment, name: string): State {
   if (!moment.members.includes(name)) return 'absent'
   if (moment.silent.includes(name)) return 'unreachable'

@@ -7,7 +7,8 @@ import { timeOf } from './sorted.ts'
 
 // The story is the list of events that the playground shows under "What happened". This file writes the events that are
 // the same for all protocols: violated invariants, and the faults and admin operations (`errands`) in a run's script
-// (its plan).
+// (its plan). When the plan's duration is over, at its `healingTime`, the simulator ends all faults. The story does not
+// mention those endings.
 //
 // An event has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag `phrase`,
 // which shows an array, such as `${[node]}`, as a list of highlighted member names.
@@ -30,7 +31,7 @@ export function faultStory(plan: Plan, quorumSize: number | undefined): readonly
   return events.toSorted((a, b) => timeOf(a) - timeOf(b))
 }
 
-/** One event for each change of the set of cut links. */
+/** One event for each change of the set of cut links. `cutsOf` lists that set at time 0, and after each change. */
 function partitionStory(plan: Plan, quorumSize: number | undefined): readonly TimedEvent[] {
   return cutsOf(plan).flatMap((cuts, i): TimedEvent[] => {
     if (cuts.links.size > 0) return [cutEvent(cuts, plan, quorumSize)]
@@ -109,6 +110,7 @@ function faultPhrase(fault: Fault, { nodes }: Plan): Phrase {
   if (fault.type === 'jump') return phrase`${[fault.node]}’s clock jumps ahead`
 
   if (fault.type === 'latency') {
+    // The link from a to b is written as `a>b`.
     const linkEnds = fault.links.map((link) => link.split('>'))
     const senders = [...new Set(linkEnds.map(([from = '']) => from))]
     const receivers = linkEnds.map(([, to = '']) => to)

@@ -44,11 +44,13 @@ export function Ring(props: RingProps): JSX.Element {
   const { members } = record
   const isCrowded = members.length >= crowdedFrom
 
-  // First place the members and the walls.
+  // First place the members and the walls. `Seating` puts the members on an ellipse, which by default (`round`) is
+  // almost a circle. `bounds` is the area of the whole picture, given by its center and its size.
   const cutLinks = latest(record.cuts, at)?.links ?? new Set<string>()
   const seating = new Seating(members, cutLinks, isPhone ? phoneEllipse(props) : round, discRadius(members.length))
   const bounds = boundsOf(seating, props)
   const walls = seating.walls()
+  // The groups of members that are outlined as quorums.
   const groups = groupsOf(props)
 
   // `space` tracks the areas that are taken, so that no card or label is placed on top of them.
@@ -64,6 +66,7 @@ export function Ring(props: RingProps): JSX.Element {
   // Cards are placed before the labels of messages, so that moving messages do not push the cards around.
   const cards = isCrowded ? [] : placeCards(props, seating, space)
   const dots = dotsOf(props, seating)
+  // `labels` are drawn beside their dots. The texts in `legend` go into the key below the picture.
   const { labels, legend } = placeLabels(dots, space)
 
   // Later SVG elements cover earlier ones, so the small dots go first.
@@ -122,13 +125,13 @@ export function Ring(props: RingProps): JSX.Element {
   )
 }
 
-/** Keeps labels off a wall, by reserving small squares along it. */
+/** Keeps labels off a wall, by reserving a small square in the middle of every 10 units of its length. */
 function reserveWall(corners: readonly Place[], space: Space): void {
   for (const [i, to] of corners.entries()) {
     // The first corner has no predecessor, so its segment is empty.
     const from = corners[i - 1] ?? to
     const length = distance(from, to)
-    for (let way = 5; way < length; way += 10) space.take(square(between(from, to, way / length), 8))
+    for (let along = 5; along < length; along += 10) space.take(square(between(from, to, along / length), 8))
   }
 }
 

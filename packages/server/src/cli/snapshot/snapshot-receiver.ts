@@ -39,6 +39,8 @@ export class SnapshotReceiver {
       closeSync(this.descriptor)
     })
 
+    // The stream calls `onMessage` for each chunk, and then `onEnd` once. `abandon` gives up before the end, if a chunk
+    // cannot be saved or the member stays silent. It uses `this.stream`, which is set below, before any of them runs.
     const abandon = (error: unknown): void => {
       reject(error)
       this.stream.cancel()

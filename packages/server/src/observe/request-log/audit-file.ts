@@ -85,14 +85,15 @@ export class AuditFile {
     await this.lastFlush
   }
 
+  /** Tries one last flush, for at most `closingMs`. If that hangs or fails, it logs the loss of the queued records. */
   async close(): Promise<void> {
     this.isClosed = true
     clearTimeout(this.timer)
-    const isFinished = await finishesWithin(closingMs, this.flush())
+    const hasFlushEnded = await finishesWithin(closingMs, this.flush())
     clearInterval(this.watchdog)
     this.stream?.close().catch((error: unknown) => this.recordFailure(messageOf(error)))
 
-    if (!this.queue.isEmpty && (!isFinished || this.isFailing))
+    if (!this.queue.isEmpty && (!hasFlushEnded || this.isFailing))
       this.log.error(`the audit records that were waiting for ${this.path} are lost`)
   }
 
@@ -111,9 +112,9 @@ export class AuditFile {
   /** Writes all waiting records. It counts and logs a failure instead of rejecting. */
   private async writeWaiting(): Promise<void> {
     // A stream retries a failed write by itself, so its failure shows only as a write that does not finish.
-    const stalled = (): void =>
+    const reportStall = (): void =>
       this.recordFailure(this.stream?.error ?? `a write has not finished in ${stalledMs / 1000} s`)
-    this.watchdog = startInterval(stalled, stalledMs)
+    this.watchdog = startInterval(reportStall, stalledMs)
 
     try {
       if (!this.isExamined) this.stream = await openStream(this.path)

@@ -61,7 +61,10 @@ export class LeaseHistory {
   }
 }
 
-/** For example: `a's lease 1f expired, which deleted "job/1f" at revision 7`. */
+/**
+ * Describes a lease's expiry for the timeline, as in `a's lease 1f expired, which deleted "job/1f" at revision 7`.
+ * `deletion` has the changes of the revision `revisionNumber`. It is undefined if the expiry has deleted no key.
+ */
 export function expiryText(
   id: bigint,
   owner: string | undefined,

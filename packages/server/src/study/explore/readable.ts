@@ -3,7 +3,15 @@ import { rewriteObjects } from './encoded-objects.ts'
 // Rewrites the model checker's descriptions of events, states and search limits for people to read. The model checker's
 // own wording cannot change, because replay files identify events by their text, and scripts read it from `--json`.
 
-/** Each phrase of the model checker, with its replacement. They are applied in this order. */
+/**
+ * Each phrase of the model checker or of a protocol's model, with its replacement. There are two kinds:
+ *
+ * - A pattern that begins with `^` matches the description of a limit, which says what the search has left out. For
+ *   example, "syncs that are late" becomes "slow disks (every write is durable immediately)".
+ * - Most others match a part of an event. For example, "a loses patience" becomes "a times out".
+ *
+ * The order matters, because each replacement is applied to the result of the previous ones.
+ */
 const phrases: readonly (readonly [RegExp, string])[] = [
   [/, and not for the last time$/, ', and a duplicate stays in flight'],
   [/: what was written is durable$/, ': the disk sync completes'],

@@ -20,27 +20,29 @@ describe('the key of a cancelled call', () => {
   test.each(['Lock/Lock', 'Election/Campaign'])('stays if another member has granted %s with it', async (call) => {
     const { node, requestLock } = await startWithLeases()
     const client = connectTo(node)
+    // Lease 1 holds the lock, and lease 2 waits for it.
     requestLock(1)
     const older = requestLock(2)
     await untilCallsWait(node)
 
-    // Hold back the operation that withdraws the cancelled call's key, as if its member were frozen. The client asks
-    // again with the same lease and gets the lock. Only then does the withdrawal reach the log.
+    // Cancel the waiting call, but hold back the operation that withdraws its key, as if its member were frozen.
     const submit = vi.spyOn(node.etcd.member, 'submit').mockImplementationOnce(() => {})
     older.cancel()
-    const [late] = submit.mock.calls
-    if (late === undefined) throw new Error('the member withdraws the key')
+    const [withdrawal] = submit.mock.calls
+    if (withdrawal === undefined) throw new Error('the member withdraws the key')
 
+    // The lock is released. The client asks again with lease 2, as it would at another member, and gets the lock.
     await client.call('Lock/Unlock', { key: btoa('L/1') })
     expect(await client.call(call, { ...lock, lease: '2' })).toHaveProperty('header')
 
-    node.etcd.member.submit(...late)
+    // Only now does the withdrawal reach the log. It must not delete the key that holds the lock.
+    node.etcd.member.submit(...withdrawal)
     await letEffectsHappen()
 
     expect(queuedKeys(node)).toEqual(['L/2'])
   })
 
-  test('stays with a lease that held it before', async () => {
+  test('stays if an earlier call with the same lease holds the lock', async () => {
     const { node, requestLock } = await startWithLeases()
     const first = requestLock(1)
     await until(() => first.responses.length === 1)

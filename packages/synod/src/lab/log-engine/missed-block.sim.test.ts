@@ -41,7 +41,7 @@ function withMissedBlock(node: string, { block, at }: { block: number; at: numbe
   }
 }
 
-/** A plan for a cluster of this size, without faults or client operations. */
+/** The plan of seed 7 for a cluster of this size, without faults or client operations. */
 function idle(nodes: number): Plan {
   return { ...drawPlan(raftSubject, 7, { nodes, duration, without: 'all' }), operations: [] }
 }
@@ -57,6 +57,7 @@ test.each(['a', 'b', 'c'])('%s is not required to make progress if its next writ
 })
 
 test('a member is not counted as healthy in an outage if a later write will fail', () => {
+  // The plan asks for two failures: one follower receives no messages, and another's disk hangs.
   const outage = [
     { type: 'deaf', role: 'follower' },
     { type: 'stalledDisk', role: 'follower' },

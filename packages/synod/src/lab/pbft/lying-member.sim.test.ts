@@ -57,6 +57,8 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
     cluster.run(100)
   }
 
+  // Under PBFT, a member consents to a change by publishing that in its own metadata. Those updates must not be refused
+  // on the grounds that e has the same address.
   giveConsent(cluster, ['a', 'b', 'c', 'd'], { type: 'remove', id: 'e' })
   expect(cluster.run(5000, () => !cluster.pbftVoters.includes('e'))).toBe(true)
 })
@@ -65,6 +67,7 @@ test('a faulty member cannot connect with the ID of a member that has not been a
   const cluster = startPbftCluster()
   cluster.put('a', 1)
   const member = cluster.present('a')
+  // The cluster has the members a to d. This handshake claims to come from e.
   const hello = { cluster: member.options.cluster, from: 'e', to: 'a', diskId: 'any', protocol: 'pbft', contact: '' }
   const refusalCodes: unknown[] = []
 

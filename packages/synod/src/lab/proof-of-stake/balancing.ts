@@ -8,6 +8,10 @@ import {
 } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 
+// In proof of stake, time is divided into _slots_ of one block each, and slots are grouped into _epochs_. A validator
+// votes once per epoch, for the block that it sees as the _head_ of the chain. A vote's `root` is that block's ID.
+// `heaviestHead` finds the head: at each fork, it takes the branch that has more of the validators' latest votes.
+
 export interface Balancing {
   /** The proposer boost: extra weight for a slot's first block, as a fraction of one slot's votes. */
   readonly boost: number
@@ -22,6 +26,7 @@ const slotsPerEpoch = 8
  */
 const honestVotersPerHalf = 7
 
+/** The checkpoint at which the search for the head starts. No later block becomes justified or final here. */
 const genesis = { epoch: 0, root: 'g' }
 
 /** The blocks and votes that one half of the honest validators has seen. */

@@ -17,7 +17,9 @@ function server(id: NodeId, fields: Partial<RaftState>): SituationNode<RaftState
 
 /** Returns the names of the properties that these servers violate. */
 function violated(nodes: readonly SituationNode<RaftState>[]): string[] {
+  // The history is what the model checker remembers of earlier states, such as former leaders. Here it is empty.
   const situation = { nodes, history: enginePast.initial }
+  // A safety property has a function `broken`, which describes a violation or returns undefined.
   const broken = raftProperties.filter((property) => 'broken' in property && property.broken(situation) !== undefined)
   return broken.map(({ name }) => name)
 }
@@ -37,6 +39,7 @@ test('logs that share an entry but differ before it violate log matching', () =>
 })
 
 test('a damaged server counts for a quorum only with what it had before', () => {
+  // The leader has committed entry 1, which must therefore be on two of the three disks. c is left out, so b decides.
   const committed = { currentTerm: 1, votedFor: 'a', log: [{ term: 1 }] }
   const leader = server('a', { ...committed, role: 'leader', termStart: 1, commitIndex: 1 })
   // b has lost everything. `beforeDamage` is what its disk held until then.

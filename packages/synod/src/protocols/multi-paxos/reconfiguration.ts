@@ -21,9 +21,9 @@ import { mostCaughtUp } from './transfer.ts'
  * Proposes a membership change on the leader, or says why it cannot.
  *
  * A membership is a value like any other. If it is chosen in slot i, it takes effect at slot i + α, where α is
- * `options.alpha` ("Paxos Made Simple", §3). The leader fills the slots in between with no-ops. The voters of each slot
- * are thus known before anything is proposed for it, so any change can be made in one step. Only one change is allowed
- * at a time, because a snapshot records a single membership.
+ * `options.alpha` ("Paxos Made Simple", §3). The leader fills the slots in between with no-ops. The voters of each
+ * slot are thus known before anything is proposed for it, so any change can be made in one step. Only one change is
+ * allowed at a time, because a snapshot records a single membership.
  */
 export function change(
   paxos: MultiPaxosContext,
@@ -71,8 +71,8 @@ function hasRoomToPropose(paxos: MultiPaxosContext, membership: Membership): boo
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable: decidedByNewVoters, changedAt: lastProposedChange, activeMembership } = state
   return (
-    // While a change is on its way into effect, the active membership lists both the old and the new voters. It is then
-    // called joint.
+    // From when a change is chosen until it takes effect, the active membership is not `settled`. It then lists both
+    // the old and the new voters, and is called joint.
     activeMembership.settled &&
     !isJoint(activeMembership.membership) &&
     lastProposedChange <= decided &&
@@ -87,6 +87,7 @@ function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
  */
 function isCaughtUp(paxos: MultiPaxosContext, id: NodeId): boolean {
   const { state } = paxos
+  // `progress` is what the leader knows about the member. It is active if the member has responded recently.
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return false
 
@@ -145,6 +146,7 @@ function stepDown(paxos: MultiPaxosContext): void {
   // An `accept` without values is a heartbeat, which tells the followers how far the log is decided.
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
   const nextLeader = mostCaughtUp(paxos)
+  // `promised` is this leader's ballot. `sendAhead` sends without waiting for the disk.
   if (nextLeader !== undefined) env.sendAhead(nextLeader, { type: 'handOver', ballot: state.promised })
   becomeFollower(paxos, undefined)
 }

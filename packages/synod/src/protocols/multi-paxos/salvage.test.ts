@@ -20,7 +20,8 @@ test('salvaging skips void commands, and stops at the first empty slot', () => {
     accepted({ term: 2, sequence: 5 }), // Omitted.
   ]
 
-  // `claimed` is the last slot that the journal records as decided. The result reports it as `decided`.
+  // The void command keeps its place in `commands`, as undefined. `omitted` counts the values after the empty slot.
+  // `claimed` is the last slot that the journal records as decided, and the result reports it as `decided`.
   expect(salvage({ ...initialState(), log, claimed: 1 })).toEqual({
     commands: [command(1), undefined, command(3)],
     decided: 1,

@@ -19,6 +19,7 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   const roundTrip = env.roundTrip?.(target) ?? 0
   const backlog = env.backlog?.(target) ?? 0
   const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
+  // A timer takes a minimum and a maximum delay. If this one fires, `endTransfer` gives up.
   env.setTimer('transfer', timeout, timeout)
   // The handover also takes a few disk syncs (`transferSyncs`). If disks are slow, the host extends the timer for them.
   env.allowForSyncs?.('transfer', transferSyncs)
@@ -29,7 +30,10 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   return true
 }
 
-/** The active voter that has decided the most, to hand leadership to. Undefined if no other voter is active. */
+/**
+ * The voter that has decided the most, to hand leadership to. Only _active_ voters count, which are those that have
+ * responded recently. Returns undefined if no other voter is active.
+ */
 export function mostCaughtUp(paxos: MultiPaxosContext): NodeId | undefined {
   let best: NodeId | undefined
   for (const follower of followers(paxos)) {
@@ -50,9 +54,11 @@ export function continueTransfer(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.role !== 'leader' || state.transfer === undefined) return
 
-  const target = state.progress[state.transfer]
+  const targetProgress = state.progress[state.transfer]
   const hasUndecidedProposals = state.nextSlot !== state.decided + 1
-  if (target === undefined || hasUndecidedProposals || target.decided < state.decided) return
+  if (targetProgress === undefined || hasUndecidedProposals || targetProgress.decided < state.decided) return
+
+  // `promised` is this leader's ballot. `sendAhead` sends without waiting for the disk.
   env.sendAhead(state.transfer, { type: 'handOver', ballot: state.promised })
 }
 

@@ -5,7 +5,11 @@ import { faultsOf, weakQuorumOf } from './quorums.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
 
 // PBFT's safety properties, which the simulator checks as it runs. "§4.2" cites the PBFT paper, and f is the number of
-// faulty replicas that the cluster tolerates.
+// faulty replicas that the cluster tolerates. `faultsOf` returns f, and `weakQuorumOf` returns f + 1.
+//
+// In a replica's state, `slots` has the votes for each recent sequence number. A slot's `prepared` is the proposal that
+// a quorum has prepared. `stable` is the latest checkpoint that a quorum has signed. `decidedOf` returns the last
+// sequence number in the replica's log, and `entryAt` returns a decided request with the `certificate` that proves it.
 //
 // Each invariant has two parts:
 // - `watch` creates a checker for one run. The checker is called with one replica and the list of all honest replicas,

@@ -37,6 +37,8 @@ import { repeatVouchers } from './vouchers.ts'
 // claim at least 42, and one of them is honest.
 //
 // A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
+//
+// `weakQuorumOf` returns f + 1. `env.sendAhead` sends a message at once, whereas `env.send` first waits for the disk.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
 const repeatedVotesMax = 16
@@ -63,6 +65,8 @@ export function onStatusTimer(pbft: PbftContext): void {
   // During a view change, `changing` is our view-change message. Repeat it until the view starts.
   if (changing !== undefined) multicast(pbft, changing)
 
+  // If nothing was decided in this interval, resend our votes for the next undecided proposals. `lastOrdered` is the
+  // sequence number of the primary's latest proposal.
   const isStuck = decided === state.decidedBefore
   if (isStuck && changing === undefined) {
     for (let sequence = decided + 1; sequence <= Math.min(decided + repeatedVotesMax, state.lastOrdered); sequence++)
@@ -77,7 +81,10 @@ export function onStatusTimer(pbft: PbftContext): void {
     state.fetches++
   }
 
+  // A new primary may be waiting for more view-change messages than a quorum. That wait ends with the interval.
   stopWaitingForOthers(pbft)
+
+  // Resend what else may have been lost. A voucher is our signature for a snapshot that we have written.
   repeatCheckpointVote(pbft)
   repeatVouchers(pbft)
   repeatReads(pbft)
@@ -116,6 +123,7 @@ function choosePeer({ state, env }: PbftContext, among: readonly NodeId[]): Node
 /** Asks one peer for the requests that have been ordered or committed, but have not arrived here. */
 function fetchRequests(pbft: PbftContext): void {
   const { state, env } = pbft
+  // `missing` lists the sequence numbers of those requests. Some may have arrived since they were listed.
   if (state.missing.length === 0) return
 
   const stillMissing = state.missing.filter((sequence) => missingDigest(pbft, sequence) !== undefined)
@@ -229,6 +237,9 @@ function updateCaughtUp({ state }: PbftContext): void {
 }
 
 // Handling messages from peers
+//
+// Two checks limit the responses to a peer's fetches. `isResponseInTransit` ignores a repeated fetch while our earlier
+// response may still be on its way. `tryChargeResponse` refuses once the peer has used up its bytes for this interval.
 
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {

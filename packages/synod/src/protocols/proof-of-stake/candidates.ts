@@ -14,6 +14,14 @@
 //
 // In the data below, the `root` of a checkpoint or vote is the ID of the block that it names. `state.open` lists the
 // blocks that are not final yet in their order of arrival, and `state.latest` has each validator's latest vote.
+//
+// Time is divided into slots of at most one block each, and slots are grouped into epochs. A `Tally` has the inputs of
+// the fork choice for a set of candidates:
+//
+// - `tips` has the latest checkpoint that each tip has justified, and `justified` is the latest of those.
+// - `stakes` has the weight of each validator's vote.
+// - `boost` is extra weight for the current slot's block, if that arrived on time. It counts like one more vote.
+
 import { heaviestHead, isSame, type BlockId, type VotedBlock } from '../../chain/index.ts'
 import { present } from '../../core/index.ts'
 import { latestJustified } from './branch.ts'
@@ -56,13 +64,14 @@ export function narrowCandidates(node: Validator): void {
   const narrow = candidatesFrom(node, base, tally.justified.epoch)
 
   // The narrower set leaves some tips out. That is safe only once all their votes are counted, because until then such
-  // a tip may yet justify a later checkpoint, and win.
+  // a tip may yet justify a later checkpoint, and win. The count ends `epochsToCount` epochs after the tip's own.
   const isCounted = (tip: BlockId): boolean =>
     ownEpochOf(entryOf(node, tip)) + epochsToCount <= epochOf(state.slot, options)
   const leftOut = tipsOf(wide).filter((tip) => !isCandidate(narrow, tip))
   if (leftOut.every(isCounted) && containsHead(node, narrow, tallyOf(node, narrow))) state.candidates = narrow
 }
 
+/** `places` has an entry for each candidate, with its position among them. */
 function isCandidate({ places }: Candidates, id: BlockId): boolean {
   return id in places
 }

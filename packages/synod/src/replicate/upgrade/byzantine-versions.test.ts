@@ -14,7 +14,10 @@ import { kindFeatures, versionsFeature } from './versions.ts'
 // The `ByzantineFilter` keeps a faulty member from halting the others with a version of the user's machine that they
 // lack. `log.append(proposer, ...operations)` passes one entry through the filter to a machine that sums its commands.
 
-/** Returns the features that advertise these versions of the machine. Each version has a state of the kind 'plain'. */
+/**
+ * Members advertise what their code can run through _features_, which are short texts in the membership. This returns
+ * the features for these versions of the machine, each with a state of the kind 'plain' (rather than, say, 'sqlite').
+ */
 function featuresFor(versions: number[]): string[] {
   const kindByVersion = new Map(versions.map((version) => [version, 'plain']))
   return [versionsFeature(versions), ...kindFeatures(kindByVersion)]
@@ -30,6 +33,7 @@ function switchTo(version: number, { kind = 'plain' } = {}): Uint8Array {
 }
 
 test('a Byzantine member cannot switch the version, or send a time, before all voters support it', () => {
+  // This member's code has the versions 0 (`previous`) and 1. The cluster starts at version 0, and b is the faulty one.
   const log = new FilteredLog(versioned({ ...adder, version: 1, previous: adder }))
   log.membership = votersWithVersions({ a: [0, 1], b: [0, 1, 9], c: [0, 1], d: [0] })
   log.append('b', openSession('b'), command({ sequence: 1, text: '1' }))
@@ -49,6 +53,7 @@ test('a Byzantine member cannot switch the version, or send a time, before all v
   expect(log.append('b', commandWithTime)).toBe('admitted')
 
   expect(log.machine.state.version).toBe(1)
+  // Two commands have each added 1. The skipped copy has added nothing.
   expect(log.state).toBe(2)
 })
 

@@ -2,7 +2,8 @@
 //
 // `subject` is the system under test. Most times are multiples of its `pace`, which is close to its timeouts.
 // `draws.for(purpose)` returns a separate random stream for each purpose. From a stream, `between` draws a real number,
-// `within` an integer, and `exponential` a positive number with mean 1.
+// `within` an integer, and `exponential` a positive number with mean 1. The prefix "swarm" in a purpose refers to swarm
+// testing, in which each run has its own mix of fault types.
 
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
@@ -87,6 +88,7 @@ export function drawFaults<Simulated extends SimulatedNode, Node>(
   draws: Draws,
   { mix, nodes, frail, duration, typeProbability }: FaultMix,
 ): Fault[] {
+  // Some runs are calm and others are rough: all faults come at 0.3 to 2 times their typical frequency.
   const intensity = between(mix, 0.3, 2)
   const reliable = nodes.filter((id) => !frail.includes(id))
   const candidatesFor = (type: FaultType): readonly NodeId[] => {

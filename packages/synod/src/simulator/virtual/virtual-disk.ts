@@ -46,10 +46,18 @@ const recentWrites = 4
  *
  * The simulator can also make it fail as real disks do, through `faults` and through methods such as `corrupt`, `spoil`
  * and `wipe`.
+ *
+ * Each file is an `Inode`. Its `bytes` are what reads return, `synced` is what is sure to survive a power failure, and
+ * `writes` lists the unsynced writes that make the difference. `unreadable` has its bad blocks.
  */
 export class VirtualDisk implements Disk {
   readonly faults: DiskFaults
-  /** Replaced when a process starts on this disk, so that an earlier process's operations never complete. */
+  /**
+   * The disk's link to the simulator. `schedule` completes an operation later, `happened` reports a change of the disk,
+   * and `fault` reports that a fault has had an effect.
+   *
+   * It is replaced when a process starts on this disk, so that an earlier process's operations never complete.
+   */
   world: DiskWorld
   /** The types of faults that have affected this disk so far. */
   readonly suffered: Set<FaultName> = new Set()
@@ -269,7 +277,8 @@ export class VirtualDisk implements Disk {
   loseData(): void {
     const { unsynced } = this.faults
 
-    // Returns how many of `count` unsynced items survive, counting from the oldest.
+    // Returns how many of `count` unsynced items survive, counting from the oldest. That is random, unless `unsynced`
+    // fixes a rule for the directory (`names`) or for the files' contents (`bytes`).
     const countSurvivors = (rule: 'kept' | 'lost' | undefined, count: number): number => {
       if (rule === undefined) return choose(this.world.random, count + 1)
       return rule === 'kept' ? count : 0
@@ -371,6 +380,7 @@ export class VirtualDisk implements Disk {
    * is one.
    */
   private chooseOffset(name: string, inode: Inode, offset: number, length: number): number {
+    // Each such fault selects files by their name, and has a number of `writes` left to misdirect.
     const fault = this.faults.misdirects?.find(({ writes, of: selects }) => writes > 0 && selects(name))
     if (fault === undefined) return offset
 

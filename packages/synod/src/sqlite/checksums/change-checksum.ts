@@ -52,7 +52,8 @@ export class ChangeChecksum {
 
   /**
    * Defines the SQL functions through which the triggers report rows. Their first argument is 1 for a new row, and -1
-   * for an old one.
+   * for an old one. The others are the row's values, which `hashed` folds into the flawed hash, and `hashedWhole` into
+   * the whole one.
    */
   private defineTriggerFunctions(): void {
     const { db } = this
@@ -145,7 +146,11 @@ function hashingSql(table: string, columns: readonly string[], row: 'new' | 'old
   const fields = columns.map((column) => `${row}.${column}`)
 
   let sql = ''
-  // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function.
+  // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function. A group's
+  // `seed` is hashed with its values, so that the same values give another hash in another table or group.
+  //
+  // Each statement calls `synod_row`. Unless that returns NULL, it looks for a text with a NUL, and if it finds one, it
+  // calls `synod_whole_row` too.
   for (const { seed, values } of groupsOf(table, fields))
     sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
                 WHEN ${values.map(hasNul).join(' OR ')}

@@ -18,6 +18,9 @@ import type { BareOperation, Compare, Operation } from '../index.ts'
 // Goal: no command from a Byzantine member takes unbounded time. A command is a batch of operations, and may cause
 // 2,000,000 units of work, where a unit is one visit to a key. `budgeted` creates a store that enforces this. `apply`
 // applies its operations as one command, and `accepted` counts the results that are not errors.
+//
+// `txn(operations, comparisons)` builds a transaction, `all` is the range of all keys, and `times(n, make)` builds a
+// list of n items. `copy(key)` is a put that keeps the key's value: it is tiny, but the store must copy the value.
 
 /** A store with the default budget, and with the keys k0, k1 and so on. A lease of 0 means none. */
 function withKeys(count: number, lease = 0n): ReplicatedStore {
@@ -88,7 +91,8 @@ test('permission checks visit a bounded number of lease keys', () => {
     change({ type: 'enable' }),
   )
 
-  // She has logged in at an auth revision after all these changes.
+  // A `caller` operation runs another one as a user. Its `revision` is the version of the users and roles at which
+  // she logged in. Any number beyond the few changes above will do, so that her login is not outdated.
   const asAlice = (operation: BareOperation): Operation => ({ type: 'caller', user: 'alice', revision: 100, operation })
   // Checking these 100 puts may visit the lease's 10,000 keys 100 times. With the cost of comparing the keys' bytes,
   // that is more than half of the budget. So the first attempt is checked and denied, and the second is not checked.
@@ -100,6 +104,7 @@ test('permission checks visit a bounded number of lease keys', () => {
 })
 
 test('a command has at most one lease checkpoint, since each may visit every lease', () => {
+  // A checkpoint records in the log which leases were renewed. Its fields do not matter here.
   const checkpoint: Operation = {
     type: 'leaseCheckpoint',
     term: 0,

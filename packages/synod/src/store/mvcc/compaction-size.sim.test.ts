@@ -23,7 +23,8 @@ test('everything that a compaction makes obsolete is freed', () => {
   const pagesPerStep = 2
   reclaimAll(store, pagesPerStep)
 
-  // The store must equal one that only ever had the remaining keys. The history ends before it deletes goes9999.
+  // The store must equal one that only ever had the remaining keys. The history leaves a `stays` key from every 700th
+  // step, the last value of `hot`, and goes9999, which it had no time to delete.
   const fresh = new Store()
   for (let i = 0; i < 10_000; i += 700) put(fresh, `stays${i}`, 'x'.repeat(5 * i))
   put(fresh, 'hot', '9999')
@@ -81,6 +82,7 @@ test('the size in use does not depend on how much is reclaimed', () => {
   const store = storeWithHistory()
   remove(store, 'hot')
   compact(store, store.revision)
+  // `sizeBytes` includes obsolete changes until they are freed. The size in use counts only what reads can return.
   const inUse = store.sizeInUseBytes
 
   while (store.reclaim(1)) expect(store.sizeInUseBytes).toBe(inUse)

@@ -11,10 +11,13 @@ const counter = {
 
 /** State outside the machine, which makes an `apply` that uses it nondeterministic. */
 let calls = 0
-type Mistake = Machine<{ list: number[] }, number, { list: number[] }>
+
+/** A machine that should append each command, a number, to its list. */
+type ListMachine = Machine<{ list: number[] }, number, { list: number[] }>
 const initial = (): { list: number[] } => ({ list: [] })
 
-test.each<[string, Mistake, RegExp]>([
+// The only command is the number 5, which the error messages quote as "the command 5".
+test.each<[string, ListMachine, RegExp]>([
   [
     'is not deterministic',
     { initial, apply: ({ list }) => ({ list: [...list, ++calls] }) },
@@ -25,6 +28,7 @@ test.each<[string, Mistake, RegExp]>([
     {
       initial,
       apply: (state, command) => {
+        // The simulation freezes the state, so this throws.
         state.list.push(command)
         return state
       },
@@ -72,11 +76,11 @@ test('the error of a simulation has the line at which `apply` threw', async () =
 // Goal: pitfall G9 is detected if only one member's code is wrong, which repeating a command cannot reveal. Method: the
 // third member has a different `apply`.
 test('pitfall G9: the member whose state differs from the majority stops, and says where', async () => {
-  let made = 0
+  let startedMembers = 0
   const options = {
     // The simulation reads this option once for each member that it starts.
     get machine() {
-      const extra = ++made === 3 ? 1 : 0
+      const extra = ++startedMembers === 3 ? 1 : 0
       return { ...counter, apply: (state: { hits: number }) => ({ hits: state.hits + 1 + extra }) }
     },
     disturbances: false,

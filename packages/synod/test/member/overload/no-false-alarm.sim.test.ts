@@ -22,6 +22,8 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 })
 
 test('an internal operation overtakes an import, which is slowed down but not refused', () => {
+  // The import has 3 MB, which take six seconds on links of 4 megabits per second. The internal write starts after two
+  // seconds, so it would wait for about four more if it queued behind the import.
   const loaded = new LoadedCluster('raft', narrowLinks)
   const imported = loaded.writeMany(loaded.leader, { count: 3000, interval: 0, bytes: 1000, timeout: 10_000 })
   const internal: Outcome[] = []
@@ -44,6 +46,7 @@ test('writes that wait for an election are served, except those whose callers gi
   for (const id of cluster.members) cluster.isolate(id)
   cluster.run(10_000, () => cluster.present(follower).status.leader === undefined)
 
+  // The patient callers wait for longer than the outage lasts. The hasty ones all give up within its first 1.5 seconds.
   const patient = loaded.writeMany(follower, { count: 100, interval: 10, bytes: 20_000, timeout: 6000 })
   const hasty = loaded.writeMany(follower, { count: 10, interval: 100, bytes: 8, timeout: 500 })
   const appliedBefore = cluster.machines.get(follower)?.operations.length ?? 0

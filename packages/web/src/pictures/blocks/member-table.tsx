@@ -11,13 +11,17 @@ import type { PictureProps } from '../picture.ts'
 // `lookAt` returns undefined for a member that is down, and `lastLookAt` returns its last look. `table.firm` is the
 // protocol's word for a decided block, such as "confirmed". `part` names an element, so that a lesson can highlight it.
 
-/** One row for each member, with what its own chain says. */
+/**
+ * One row for each member, with what its own chain says: the height up to which it is `decided`, and a value about each
+ * of the members (`perMember`), such as its balance. So row a, column b shows b's balance according to a's chain.
+ */
 export function MemberTable({ record, at, part, select }: PictureProps): JSX.Element {
   const { members, liars, plan } = record
   const looks = members.map((id) => lastLookAt(record, id, at) as ChainLook | undefined)
   // The sides of a network partition. There is only one if the network is whole.
   const groups = sides(members, latest(record.cuts, at)?.links ?? new Set())
 
+  // The note beside a member's name says whether it is down, paused, or one of the Byzantine members (`liars`).
   const remark = (id: string): string => {
     if (lookAt(record, id, at) === undefined) return statusText(record, id, at)
     if (isFrozen(plan, id, at)) return 'frozen'

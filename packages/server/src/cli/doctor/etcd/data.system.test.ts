@@ -17,10 +17,11 @@ test('an import that would not fit the quota or the memory is a problem', async 
   const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
   const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
-  // The quota and the memory are given as multiples of the data's size.
+  // The quota and the memory are given as multiples of the data's size. The first finding says whether the data fits.
   const statusWith = ({ quota, memory }: { quota: number; memory: number }): string | undefined =>
     estimateImport(directory, quota * sizeBytes, { heapBytes: Infinity, machineBytes: memory * sizeBytes })[0]?.status
 
+  // A full quota is a problem, and one that is at least 80% full gets a warning.
   expect(statusWith({ quota: 1, memory: Infinity })).toBe('problem')
   expect(statusWith({ quota: 1.1, memory: Infinity })).toBe('warning')
   expect(statusWith({ quota: 2, memory: Infinity })).toBe('ok')

@@ -3,7 +3,13 @@ import { heapSizeOf } from './heap-size.ts'
 import type { Request } from '../messages.ts'
 import { cancelled, type Claim } from './share.ts'
 
-/** A client's call that is in flight on a member, with the sizes that count against the member's memory budget. */
+/**
+ * A client's call that is in flight on a member. It has two roles:
+ *
+ * - As a `Caller`, it tells the member whether the client still waits (`cancelled`, `timeLeft`).
+ * - As a `Claim`, it has the sizes that count against the member's memory budget. The connection's part of that budget,
+ *   its `Share`, sets `isDecoded` and `reserved`.
+ */
 export class IncomingCall implements Caller, Claim {
   readonly request: Request & { readonly id: number }
   /** The ID of the client. */

@@ -6,8 +6,11 @@ import { batchesPerEntryMax } from '../../byzantine-filter.ts'
 
 // Under PBFT, a client signs its commands in batches. These tests call the machine directly, and check that a batch is
 // applied at most once, and only as its client has signed it.
+//
+// `batchOf([1, 2])` returns the text of a signed batch with the commands "add 1" and "add 2". `log.decide(...batches)`
+// applies one log entry to a machine that keeps the `sum` of those numbers.
 
-test('only the first true copy of a batch is applied', () => {
+test('a batch is applied only once, and not if it was altered or signed for another cluster', () => {
   const log = new AdderLog()
   const batch = batchOf([1, 2])
 
@@ -19,6 +22,7 @@ test('only the first true copy of a batch is applied', () => {
   log.decide(batch, batch)
   log.decide(batch)
   expect(log.sum).toBe(3)
+  // `reported` has the outcomes of each batch that was applied. `outcomesOf` returns those that the machine remembers.
   expect(log.reported).toHaveLength(1)
   expect(log.outcomesOf(batch)).toEqual(log.reported[0])
 })
@@ -41,13 +45,14 @@ test('an entry with a malformed batch, or with too many batches, is skipped', ()
   const log = new AdderLog()
   const batch = batchOf([1])
 
-  // `sequence` must be less than 16 ahead of `lowest`, which is 1.
+  // A batch's `sequence` number must be less than 16 ahead of the client's oldest unfinished batch, here number 1.
   const tooFarAhead = batchOf([1], { sequence: 17 })
   // A tab separates the commands of a batch.
   const withInvalidJson = `${batch}\t{`
   const withNumberAsCommand = `${batch}\t7`
   const withoutCommands = batchOf([])
 
+  // Each entry begins with the valid batch, so the sum stays 0 only if the whole entry is skipped.
   for (const malformed of ['', withInvalidJson, withNumberAsCommand, withoutCommands, tooFarAhead])
     log.decide(batch, malformed)
   log.decide(...Array.from({ length: batchesPerEntryMax + 1 }, () => batch))

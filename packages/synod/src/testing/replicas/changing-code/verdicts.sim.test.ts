@@ -15,7 +15,8 @@ import {
 //
 // The machine is an account of 100, and a command is a withdrawal. `lenient` allows 30. `strict` rejects it, and so
 // does `strictWithOtherSource`, which a member can also recognize as changed code by its source text.
-// `deploy(code, ...members)` kills members and restarts them with that code.
+// `deploy(code, ...members)` kills members and restarts them with that code. `distinctBalances` returns the set of all
+// members' balances. After a first withdrawal of 1, a balance is 69 if the 30 was applied, and 99 if it was rejected.
 
 test('a member that applies what the majority rejects stops, and follows the majority after a restart', async () => {
   await simulateDeployments(strict, raft, async (replicas, deploy) => {
@@ -27,6 +28,7 @@ test('a member that applies what the majority rejects stops, and follows the maj
     expect(await replicas.replica('c').propose(30)).toBe(69)
     expect(await stopMessage).toContain('this member applied command 2, but a majority rejected it')
 
+    // Restart c with the same code. It now knows the verdict, and does not apply the withdrawal again.
     deploy(lenient, 'c')
     expect(await distinctBalances(replicas)).toEqual(new Set([99]))
   })
