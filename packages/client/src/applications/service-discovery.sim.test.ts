@@ -12,6 +12,9 @@ import { Rejected } from '../api/index.ts'
 
 // Service discovery needs no retry loop of its own: instances `register` their keys, and a consumer keeps a `mirror` (a
 // local copy) of them. In an outage, all members crash for longer than the leases and the client's timeout.
+//
+// `connectApp` connects a new client. `duringOutage` runs its callback while the members are down, and returns once the
+// cluster and its clients have recovered. `reactionMs` is long enough for a client to see a change and react to it.
 
 interface Directory {
   addresses(): string[]
@@ -59,8 +62,8 @@ test("an instance that is released leaves its successor's key alone", () =>
 
 test('an instance registers again if its lease is revoked or its key is deleted', () =>
   inSimulatedCluster(async (world) => {
-    // With this TTL, only its watch can notice what happens to the key.
     const operator = connectApp(world)
+    // With so long a TTL, no renewal is due during the test. The instance can notice the loss only by watching its key.
     const instance = await connectApp(world).register('api/1', '10.0.0.1', { ttl: 600 })
     const directory = await directoryOf(world)
 

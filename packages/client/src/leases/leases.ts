@@ -51,7 +51,8 @@ export class Leases {
     clock.renewed(sentAt, ttl)
 
     // A recovered cluster may have the lease but not all of its keys. So the lease counts as lost as soon as the
-    // current timeline ends, which is when the timeline calls its listeners.
+    // current timeline ends, which is when the timeline calls its listeners. That cannot happen before `lease` is
+    // assigned below, because there is no `await` in between.
     const { listeners } = timelines.current
     const loseOnRecovery = ({ message }: Error): void => lease.lose(message)
     listeners.add(loseOnRecovery)

@@ -16,6 +16,7 @@ import type { Followed, Watcher, WatchStream } from './watch-stream.ts'
  * is "suspended": it ends, the consumer works through the queue, and a new watch continues from `nextRevision`.
  */
 export class MemberWatch implements Watcher {
+  /** The range of keys to watch, and the first revision to report. */
   readonly followed: Followed
   /** The revision at which the next watch should continue. 0 means from now on. */
   nextRevision: number
@@ -24,6 +25,10 @@ export class MemberWatch implements Watcher {
   private readonly stream: WatchStream
   /** The header of the latest response. */
   private header: ResponseHeader | undefined
+  /**
+   * The cluster's unbroken history of revisions, to which this watch belongs. It ends if the cluster is recovered from
+   * older data or replaced, because revisions are then used again for other changes. Set by `joinTimeline`.
+   */
   private timeline: Timeline | undefined
   private readonly queue = new ChangeQueue()
   private isOver = false
@@ -46,10 +51,7 @@ export class MemberWatch implements Watcher {
     return this.header
   }
 
-  /**
-   * From now on, the watch tells the timeline which revisions it has seen. If the timeline ends, because the cluster is
-   * recovered or replaced, the watch stops.
-   */
+  /** From now on, the watch tells the timeline which revisions it has seen, and stops as soon as the timeline ends. */
   joinTimeline(timeline: Timeline): void {
     if (timeline.end !== undefined) {
       this.stop()
@@ -121,6 +123,7 @@ export class MemberWatch implements Watcher {
       return
     }
 
+    // A large batch of changes arrives in fragments. `add` returns the batch once it has the last of them.
     const completed = this.queue.add(response, encodedBytes)
     if (completed === undefined) return
 
@@ -135,7 +138,7 @@ export class MemberWatch implements Watcher {
     else this.handleRefusal(error.message, error.code)
   }
 
-  /** Fails the watch, unless a new login lets it resume. */
+  /** Fails the watch, unless the member has only refused its auth token, and the client can log in again. */
   private handleRefusal(reason: string, code: number): void {
     const canLogInAgain = isTokenRefusal(reason) && this.stream.renewLogin()
     this.end(canLogInAgain ? undefined : new Rejected(reason, code))

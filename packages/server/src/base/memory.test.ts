@@ -16,6 +16,7 @@ test('the store may use half of the available heap, and always at least a part o
   expect(storeHeapMax({ heapBytes: 1000, machineBytes: 1000 })).toBe(125)
 })
 
+// The quota limits the size of the store's data. While a member receives a snapshot, it may need three times as much.
 test('the default quota is a third of the memory, and at most 2 GiB', () => {
   const quotaInGibibytes = (memoryInGibibytes: number): number => defaultQuota(machine(memoryInGibibytes)) / gibibyte
 

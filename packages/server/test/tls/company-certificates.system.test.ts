@@ -25,8 +25,10 @@ import {
 // Method: real handshakes. With ETCD=/path/to/etcd (3.7), the same cases check what they claim about etcd.
 //
 // Each case in certificate-cases.ts is a hierarchy of CAs, with the verdicts that Synod and etcd are expected to give.
-// `issued(hierarchy)` returns a new certificate with its chain and key, and `ownHierarchy` is that of the member itself.
-// Starting a member returns its client port. Its peer port is the next one.
+// `findWrongVerdicts` connects with a certificate of each case, and returns the cases with another verdict.
+//
+// `issued(hierarchy)` returns a `Pair`: a new certificate with its chain, and its key. `ownHierarchy` is that of the
+// member itself. Starting a member returns its client port. Its peer port is the next one.
 
 /** Whether an HTTPS request gets a response. The TLS sessions that the server offers are added to `sessions`. */
 async function isServedOverHttps(port: number, options: ConnectionOptions, sessions: Buffer[] = []): Promise<boolean> {
@@ -35,7 +37,8 @@ async function isServedOverHttps(port: number, options: ConnectionOptions, sessi
   return succeeds(once(request, 'response')).finally(() => request.destroy())
 }
 
-// The same tests run against Synod and, if it is available, etcd. `asPeer` makes a request to the peer port.
+// The same tests run against Synod and, if it is available, etcd. `of` says whose verdicts are expected, and `asPeer`
+// returns whether a request to the peer port is served.
 describe.for([
   { of: 'synod', start: startSynod, asPeer: isServedAsPeer },
   ...(etcdPath === '' ? [] : [{ of: 'etcd', start: startEtcd, asPeer: isServedOverHttps } as const]),
@@ -52,6 +55,7 @@ describe.for([
 
   test('gives the same verdict to a client that offers its earlier session', async () => {
     const port = await start()
+    // The two TLS versions resume sessions in different ways.
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
       for (const testCase of cases.filter(({ name }) => /revoked|complete/.test(name))) {
         const options: ConnectionOptions = { ...issued(testCase.hierarchy), maxVersion }
@@ -80,6 +84,7 @@ describe.for([
     }
 
     for (const [name, isAccepted] of Object.entries(names)) {
+      // `names` are the alternative names. The common name always matches, but must not make up for them.
       const pair = issued(ownHierarchy, { names: [name], commonNames: ['a.etcd'] })
       expect(await isServedOverHttps(port, pair), name).toBe(isAccepted)
     }

@@ -58,6 +58,7 @@ test.each([
   'a member checks its own certificate, for $names with $daysLeft days left',
   async ({ names, daysLeft, expected }) => {
     using folder = temporaryFolder()
+    // The certificate is valid `from` two days ago `to` `daysLeft` days from now.
     const { certificate: cert, key } = authority.issue({ members: names, from: -2, to: daysLeft })
     const lines: string[] = []
     const record = (text: string): number => lines.push(text)

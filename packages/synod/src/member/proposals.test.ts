@@ -7,7 +7,10 @@ import { Proposals } from './proposals.ts'
 // `Proposals` collects submitted _operations_, packs them into one _command_ at each `flush`, and forwards that to the
 // leader. `repeat` sends the commands again whose response is overdue.
 
-/** Returns the `Proposals` of a follower on a minimal core, in which `parts` replace the defaults. */
+/**
+ * Returns the `Proposals` of the follower b, whose leader is a. The rest of the member (its core) consists of stubs,
+ * which `parts` may replace. An operation's _context_, to which its outcome would be reported, is always undefined.
+ */
 function followerProposals(parts: object): Proposals<undefined> {
   let sequence = 0
   const follower = {
@@ -69,6 +72,7 @@ test('each command has one preface, however many operations it has', () => {
 test('an operation that does not fit in a message is rejected', () => {
   const proposals = followerProposals({})
 
+  // The default limit is 14 MiB.
   const rejection = proposals.submit(new Uint8Array(16 * 1024 * 1024), undefined)
 
   expect(rejection?.detail).toEqual({ code: 'too-large' })

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { epochOf, Sequences } from './sequences.ts'
 
-// Each run of a member numbers its commands within its own epoch. A number is foreign if it can only come from a run
-// that the member has forgotten, because its data directory was reverted.
+// A _run_ is a member's process from one start to the next. Each run numbers its commands within a new epoch, which it
+// records on disk. If the data directory is replaced by an older copy, the member forgets its latest runs, and uses an
+// epoch again. A number is _foreign_ if it can only come from such a forgotten run.
 
 /** An epoch is a block of this many sequence numbers. */
 const perEpoch = 2 ** 32
@@ -20,7 +21,7 @@ test('a run recognizes the numbers of another run with the same or a later epoch
   // An earlier epoch, and this run itself.
   expect(sequences.isForeign(used - perEpoch)).toBe(false)
   expect(sequences.isForeign(used)).toBe(false)
-  // Other numbers of the same epoch, and a later epoch.
+  // This run has handed out only `used`, so the other numbers of its epoch are foreign, as are those of a later epoch.
   expect(sequences.isForeign(used - 1)).toBe(true)
   expect(sequences.isForeign(used + 1)).toBe(true)
   expect(sequences.isForeign(used + perEpoch)).toBe(true)

@@ -33,6 +33,9 @@ export interface AssembledMember extends InnerParts {
 
 /**
  * Builds the member without opening it. It does open the machine's storage, and throws if the initial state is invalid.
+ *
+ * `parts` is what the process or the simulation supplies: the settings, the user's `code`, and the `ports` to the disk
+ * and the network. `outer` is what the member needs of the replica around it.
  */
 export function assembleMember(parts: ReplicaParts, outer: OuterParts): AssembledMember {
   const { signals } = outer
@@ -40,7 +43,10 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
   const engine = engines[parts.engine]
   const { isByzantine } = engine.faultModel
 
+  // The quarantine remembers across restarts that this member's state is wrong, or may be.
   const quarantine = new Quarantine(ports, (reason) => signals.failed.emit(reason))
+  // The guard checks that a command is applied on every member, or rejected on every member. If one throws, the members
+  // vote on its outcome, and a member that the vote contradicts halts.
   const guard = new OutcomeGuard({
     self: settings.self,
     ports,
@@ -66,6 +72,7 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
         acknowledgesFirst: !isByzantine,
         proposals: { ...settings.proposals, operations: operationsMax, operationBytes: operationBytesFor(isByzantine) },
       },
+      // The hooks are the member's callbacks. They ask for the term only later, when `member` has been assigned.
       hooks: hooksOf(parts, outer, { quarantine, guard, machine }, () => member.status.term),
     }),
   )
@@ -73,7 +80,8 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
   signals.failed.on((reason) => member.halt(reason))
   signals.opened.on(() => guard.opened(member))
   signals.decided.on(({ index, command: { origin, bytes } }) => {
-    // A note is a message from the entry's proposer to its peers. They read it without waiting until it is applied.
+    // A note is a message from the entry's proposer (`origin`) to its peers. They read it as soon as the entry is
+    // decided, without waiting until it is applied.
     for (const note of notesIn(bytes)) signals.noteDecided.emit({ index, origin, note })
     if (isByzantineEngine(member.engine)) filter?.decided(index, origin, member.engine.membershipAt(index))
   })

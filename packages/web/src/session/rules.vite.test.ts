@@ -3,8 +3,9 @@ import { expect, test } from 'vitest'
 import { readLesson } from './course.ts'
 import { hasRule, rules } from './rules.ts'
 
-// Some rules that a student can switch off belong to a protocol option. A run without that option must not offer them.
-// Only the second of these lessons runs Raft with the option Pre-Vote.
+// In a lesson, a student can switch off one of the protocol's `rules` to see what breaks. Some rules exist only with an
+// `option` of the protocol, so a lesson without that option must not offer them. `hasRule` decides that from the
+// lesson's `plan`, which describes its simulated run. Only the second of these lessons runs Raft with Pre-Vote.
 test.each([
   { lesson: 'a-leader-is-lost', optionRules: [] },
   { lesson: 'pre-vote', optionRules: ['pre-vote', 'recent-heartbeat'] },

@@ -7,7 +7,7 @@ import { until } from '../../../test/fixtures/until.ts'
 
 // Goal: clients leave a member that cannot apply new entries, although it knows a leader. Method: the test sets
 // `replica.problem`, the reason why entries are not applied. With the `hasleader` metadata, a client asks that its call
-// fail when the member has no leader.
+// fail when the member has no leader. Keys and lock names are in base64: 'aw==' is "k", and 'TA==' is "L".
 
 const problem = 'the disk does not respond'
 const noLeader = { code: grpcCodes.unavailable, message: 'etcdserver: no leader' }
@@ -48,6 +48,7 @@ test.each([
   stream.send(request)
   await stream.next()
   // While such a stream is open, the member keeps disk syncs off its main thread, so that it notices a hanging disk.
+  // `needResponsiveness` holds the parts of the member that ask for that.
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(1)
 
   node.replica.problem = problem

@@ -10,9 +10,10 @@ import type { Needs } from '../parts.ts'
 export function afterMeasuring(etcd: Needs<'member' | 'responses'>, then: () => void): void {
   const { store } = etcd.member
   const { compacted: compactedRevision } = store
+  // An iterator, which does a part of the measurement at each `next`.
   const steps = store.log.measure(compactedRevision)
 
-  // Returns true if more steps are needed. The first runs at once, and the others in later ticks.
+  // Does one step, and returns true if more are needed.
   const step = (): boolean => {
     if (steps.next().done !== true) return true
 
@@ -23,5 +24,6 @@ export function afterMeasuring(etcd: Needs<'member' | 'responses'>, then: () => 
     return false
   }
 
+  // The first step runs at once. The queue `responses.steps` runs the others, and lets calls be served in between.
   if (step()) etcd.responses.steps.add(step)
 }

@@ -8,15 +8,20 @@ import {
   type CheckpointingNode,
 } from '../../fixtures/leases/checkpointing-node.ts'
 
-// Goal: lease checkpoints cost few log entries, and delay few renewals. With a checkpoint, the leader tells its
-// successors how much time has passed and which leases were renewed. A listed lease may then be renewed for a minute
-// without another write.
+// Goal: lease checkpoints cost few log entries, and delay few renewals.
 //
-// Method: `wait` advances a fake clock by milliseconds, and `replica.index` counts the log entries. `renew` returns the
-// number of acknowledged renewals. `lessor.renewHere` returns the TTL if a renewal needs no write, and `lessor.ask`
-// serves those that do.
+// Only the leader's `lessor` counts leases down. A checkpoint is a log entry that tells later leaders how much time has
+// passed, and lists the leases that were renewed. For the next minute, a listed lease can be renewed without a write.
+//
+// Method: `wait` advances a fake clock by milliseconds, and ticks the lessor after every `step`. `replica.index` counts
+// the log entries. `grant` and `renew` act on the leases 1 to `count`, and `renew` returns how many were acknowledged.
+// A renewal first tries `lessor.renewHere`, which returns the TTL if no write is needed. Otherwise it goes to
+// `lessor.ask`, which waits for the log.
 
-/** Lets a minute of the term pass. Early in a term, the leader would write a checkpoint at almost every tick. */
+/**
+ * Lets a minute of the term pass. The interval between checkpoints is at most a third of the term's age, so a new
+ * leader would write one at almost every tick.
+ */
 async function ageTerm(node: CheckpointingNode): Promise<void> {
   await node.wait(60_000, { step: 60_000 })
 }
@@ -63,10 +68,10 @@ test('leases that are renewed all the time cost two entries a minute, and no ren
   expect(node.replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
 })
 
-test('nothing new is written until every member supports it', async () => {
+test('no checkpoint is written until every member supports checkpoints', async () => {
   // Checkpoints need cluster level 2. This node starts at level 0, and `upgrade` raises it if all members support that.
   const node = await startBeforeUpgrade()
-  /** Adds a second member, which has published these features. */
+  /** Adds a second member, whose metadata (its "contact") says that its release supports these features. */
   const publish = (supported: readonly string[]): void => {
     const contacts = { other: writeContact({ features: supported }) }
     node.replica.membership = { ...simpleMembership([node.replica.self, 'other']), contacts }
@@ -83,6 +88,7 @@ test('nothing new is written until every member supports it', async () => {
   expect(submit).toHaveBeenCalledTimes(1)
   expect(node.etcd.member.store.level).toBe(0)
 
+  // Once the other member has all features of the current release, the level is raised.
   publish(publishedFeatures())
   await node.upgrade()
   expect(node.etcd.member.store.level).toBe(2)

@@ -13,7 +13,8 @@ describe('the inactivity leak', () => {
     }
   }
 
-  // The inactive stake shrinks to a fraction r of its size in √(2 · quotient · ln(1/r)) epochs.
+  // The absent stake shrinks to a fraction r of its size in √(2 · quotient · ln(1/r)) epochs. If half is absent, it
+  // must shrink from 0.5 to 0.25 for the rest to hold two thirds. So r is 1/2, and a quotient of 100 gives 12 epochs.
   test.each([
     { absent: 0.5, quotient: 100, epochs: 12 },
     { absent: 0.5, quotient: 1000, epochs: 37 },

@@ -32,7 +32,10 @@ function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'):
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
 
-/** The published count for two single-copy registers is of a search that stopped early. This is the complete count. */
+/**
+ * A register on two servers that do not replicate it. The published count is of a search that stopped early, so this
+ * row replaces it with the complete count.
+ */
 const singleCopies = {
   model: 'single-copy-register',
   parameters: { clients: 2, servers: 2 },
@@ -66,6 +69,7 @@ describe('as published', () => {
   })
 })
 
+// In Srikanth and Toueg's broadcast, a participant accepts a message once enough others have echoed it.
 test('one Byzantine participant more than the thresholds tolerate can forge a broadcast', () => {
   // The thresholds tolerate one (`faults`), there are two (`liars`), and the sender sends nothing.
   const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))

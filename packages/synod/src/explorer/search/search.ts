@@ -10,7 +10,8 @@ import { runToEnd, statesPerProgress } from './search-run.ts'
 import type { Progress, Searching, SearchOptions, SearchReport } from './search-run.ts'
 
 // The model checker's exhaustive search. It takes each state that it has found, checks its properties, and _expands_
-// it, which means that it generates the state's successors.
+// it, which means that it generates the state's successors. A `Space` is the model: its initial states, their
+// successors, and the properties. Those are invariants (`always`), goals (`sometimes`) and liveness (`eventually`).
 
 const rules: Rules<SearchOptions> = {
   order: oneOf('breadth', 'depth'),
@@ -36,6 +37,7 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
 
   // Phase 1: check and expand the states.
   const ending = yield* expandAll(frontier, decided, stop, maxStates)
+  // Successors are collected in a batch before they are added to `known`. Adding them fails if memory runs out.
   const lastBatchFit = frontier.flushBatch()
   const isCutShort = ending === 'cut short' || !lastBatchFit
   let foundStopState = ending === 'stop state'
@@ -101,6 +103,7 @@ function* expandAll(
   if (!startsFit) return 'cut short'
 
   for (let expanded = 1; pending.size > 0; expanded++) {
+    // `take` loads the next pending state into `frontier.state`, and returns its number.
     const index = frontier.take()
     const isStopState = decided.examine(frontier.state, index, stop)
     if (isStopState) return 'stop state'

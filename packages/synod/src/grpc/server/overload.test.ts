@@ -45,7 +45,10 @@ function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSec
   return { overload, reading }
 }
 
-/** Ends a measured period, and begins the next. `Overload` has no timer, so it does that only when a call arrives. */
+/**
+ * Ends a measured period, and begins the next. `Overload` has no timer, and does that only when a call arrives. So this
+ * function announces a call, by default without a deadline, and ignores whether it is refused.
+ */
 function judgeLoad(overload: Overload, now: number, timeoutOfCall?: number): void {
   overload.refuses(timeoutOfCall, now)
 }

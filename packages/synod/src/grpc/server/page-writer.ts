@@ -11,8 +11,9 @@ import type { ResponseBacklog } from './response-backlog.ts'
  * Writes one connection's responses to plain HTTP requests, which are called "pages". Unlike a gRPC response, a page
  * has no trailers, so its last DATA frame ends the stream. A call's `lastFlags` are the flags for that frame.
  *
- * `backlog` limits the bytes that the client has yet to read. `connection.countResponse` allows the client a few more
- * control frames, whose rate is limited.
+ * A page is sent either whole (`answerPage`), or in parts (`beginPage`, `writePart` and `endPage`). In both cases,
+ * `headerWriter` writes the headers, and `connection.sender` sends the body. It queues the bytes that the client is not
+ * ready for, and `backlog` limits the memory of those queues.
  */
 export class PageWriter implements PageRequestOwner {
   private readonly connection: CallConnection
@@ -48,6 +49,7 @@ export class PageWriter implements PageRequestOwner {
     body: Uint8Array,
     code: number = Code.ok,
   ): void {
+    // Charge the body to the server's memory budget, which may abort the call instead.
     const wasAborted = !this.backlog.holdResponse(call, body.length)
     if (wasAborted) return
 
@@ -59,6 +61,7 @@ export class PageWriter implements PageRequestOwner {
     this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
     if (hasNoBody) this.responseWritten(call)
     else this.connection.sender.bytes(call, body)
+    // Enforce the limits on unread bytes, and schedule a flush.
     this.backlog.afterUnaryResponse()
   }
 
@@ -66,7 +69,8 @@ export class PageWriter implements PageRequestOwner {
   beginPage(call: Call, httpStatus: number, fields: Readonly<Record<string, string>>): void {
     call.isAnswered = true
     call.pageGrpcCode = Code.ok
-    // The response's writer waits while too much is unsent, so the connection need not delay other requests for it.
+    // The handler that writes this page pauses while `isBacklogged` is true. `pacedBy` tells the connection so, which
+    // then does not delay other requests because of this page's unsent bytes.
     call.pacedBy = 'writer'
     const hasNoBody = false
     this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
@@ -75,6 +79,7 @@ export class PageWriter implements PageRequestOwner {
 
   /** Sends a part of a page that `beginPage` has started. */
   writePart(call: Call, bytes: Uint8Array): void {
+    // The rate of a client's control frames is limited, and each response allows it a few more.
     this.connection.countResponse()
     this.connection.sender.bytes(call, bytes)
     this.backlog.afterStreamOutput(call)
@@ -82,6 +87,7 @@ export class PageWriter implements PageRequestOwner {
 
   /** Ends such a page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
   endPage(call: Call): void {
+    // `streamedPage` is set only while a page is being written in parts.
     call.streamedPage = undefined
     call.lastFlags = Flag.endStream
     if (call.queued === undefined) {
@@ -91,6 +97,7 @@ export class PageWriter implements PageRequestOwner {
     this.connection.scheduleFlush()
   }
 
+  /** Whether so much of this page is unsent that its handler must wait before it writes the next part. */
   isBacklogged(call: Call): boolean {
     return this.backlog.isBacklogged(call)
   }

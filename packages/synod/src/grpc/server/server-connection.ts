@@ -97,7 +97,8 @@ export class ServerConnection extends Connection<AnyCall, Head> {
 
     const head = this.parseHead(list)
     if (head.kind !== 'request') {
-      // The client makes the server reset the stream, which is limited like the client's own resets.
+      // The headers are malformed, or are trailers without a request. A client could use that to make the server reset
+      // streams rapidly, so it counts toward the limit on the client's own resets.
       this.countFrame(FrameKind.reset)
       this.refuseStream(streamId, ErrorCode.protocolError, endStream)
     } else if (this.draining === 'final') {
@@ -110,7 +111,10 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     }
   }
 
-  /** The decoder returns the same list for a repeated header block, so the result is cached on the list. */
+  /**
+   * Parses a header list into a `Head`: a request, trailers, or something malformed. The decoder returns the same list
+   * for a repeated header block, so the result is cached on the list, as its `meaning`.
+   */
   private parseHead(list: HeaderList<Head>): Head {
     list.meaning ??= this.headReader.read(list)
     return list.meaning
@@ -121,7 +125,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     // A refusal causes work without being a call, so it counts toward the client's rate limit for control frames.
     this.countFrame(FrameKind.control)
     this.sendRstStream(streamId, code)
-    // If the request is incomplete, more of its frames may be on their way.
+    // If the request is incomplete, more of its frames may be on their way. Remember the stream, so as to ignore them.
     if (!endStream) this.rememberClosed(streamId)
   }
 

@@ -2,10 +2,11 @@ import { present } from '../../core/index.ts'
 import type { BenOrState, Choice, Decided } from '../../protocols/ben-or/index.ts'
 import { f, ids, votesNeeded, type ByzantineBounds, type State } from './byzantine-group.ts'
 
-// Lists what an honest participant may receive in one step of the model of Ben-Or's Byzantine algorithm.
+// Lists what an honest participant may receive in one step of the model of Ben-Or's Byzantine algorithm. The model has
+// six participants (`ids`), and tolerates `f` = 1 Byzantine one, or _liar_. Each waits for `votesNeeded` = 5 votes.
 //
 // A round has two _exchanges_ of votes: reports of 0 or 1, and then proposals, which may also be '?'. A step delivers a
-// whole exchange, made up of honest votes and of any votes from the _liars_. The senders do not matter, so only the
+// whole exchange, made up of honest votes and of any votes from the liars. The senders do not matter, so only the
 // number of votes for each value is chosen. An announced decision counts as its sender's vote in all later rounds.
 
 /** The input of one step: a whole exchange of votes, or only other participants' announcements of their decisions. */
@@ -37,6 +38,7 @@ function votableValues({ waitsFor }: BenOrState): readonly Choice[] {
   return waitsFor === 'report' ? [0, 1] : [0, 1, '?']
 }
 
+/** Sums up what has been sent to this participant. `processes` has the states of all honest participants. */
 export function peersOf(participant: BenOrState, { processes }: State): Peers {
   // `said` holds the votes that a participant has cast, by round and exchange.
   const votes = processes.map((peer) => peer.said[participant.round - 1]?.[participant.waitsFor])
@@ -103,7 +105,8 @@ export function possibleDecisions({ decided }: Peers, { liars, rounds }: Byzanti
   const forgedRounds = liars > 0 ? allRounds : []
 
   return ([0, 1] as const).flatMap((value) => {
-    // Pair the round of each honest announcement with that of another honest one, or of a forged one.
+    // Pair the round of each honest announcement with that of another honest one, or of a forged one. For example, an
+    // honest decision in round 1, with one liar and `rounds` = 2, gives [1, 1], [1, 2] and [1, 3].
     const honestRounds = decided.filter((decision) => decision.value === value).map(({ round }) => round)
     const roundPairs = honestRounds.flatMap((round, i) => {
       const partners = [...honestRounds.slice(i + 1), ...forgedRounds]

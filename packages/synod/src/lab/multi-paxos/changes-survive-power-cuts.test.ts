@@ -4,7 +4,8 @@ import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-
 
 // Goal: once any member treats the old voters as removed, the remaining members can recover without them. Method:
 // change the membership while disks are slow. As soon as a removed member leaves the joint phase, cut the power of all
-// members, and restart only the remaining ones.
+// members, and restart only the remaining ones. If their disks did not yet show that the change is complete, they would
+// wait for the removed voters forever.
 //
 // `world.until(condition)` runs until the condition holds, and returns false on timeout. `world.change` returns an
 // `index` if the change was accepted. During the "joint phase" of a change, the old voters are still needed.
@@ -29,7 +30,7 @@ const changes = [
 
 describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
   test.each([1, 2, 3, 4, 5, 6])('the cluster recovers from a total power failure, seed %i', (seed) => {
-    // a leads, and adds the learners.
+    // Messages take 1 to 2 ms. a's election timer fires first, so a leads, and adds the learners.
     const world = new EngineWorld(parts, { members: members.split(''), seed, delay: [1, 2] })
     world.startAll()
     world.fire('a', 'election')

@@ -58,6 +58,7 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
   pace,
   // The protocol's work ends with one decision, so the simulator lets the clients begin close to a fault.
   decidesOnce: true,
+  // A client calls the method `ask` with a color. `stream` is the source of random numbers.
   inputs: { ask: (stream) => pick(stream, ['red', 'green', 'blue']) },
   settings: drawSettings,
   invariants: [...consensusInvariants, ...paxosInvariants],
@@ -66,8 +67,8 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
     const { prepare, accept } = quorumsOf(optionsOf(settings), nodes)
     return Math.max(prepare, accept)
   },
-  // The coverage goals, which a series of runs must reach at least once. In a node's state, `attempt` is the ballot
-  // that it is running, and `wish` is the value that it was asked to propose.
+  // The coverage goals, which a series of runs must reach at least once. `whenever` tests its condition after each
+  // event, with the node that has acted and with all nodes. A node's `attempt` is the ballot that it is running.
   situations: [
     whenever('two ballots at once', (_, nodes) => nodes.filter(({ state }) => state.attempt).length > 1),
     whenever('a proposer is refused', ({ state }) => state.refusals > 0),
@@ -120,6 +121,7 @@ function optionsOf(settings: Json): PaxosOptions {
  * - In half of them, an acceptor tells only the proposer that it has accepted.
  */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
+  // `choose(stream, n)` is a random integer below n. With five nodes, an `accept` quorum of 2 needs a `prepare` of 4.
   const accept = 1 + choose(stream, nodes.length)
   const quorums = { accept, prepare: nodes.length - accept + 1 }
   const distinguished = pick(stream, nodes)
@@ -142,6 +144,7 @@ export function isAdopted({ attempt }: PaxosState): boolean {
 
 /** Whether the promises for the node's current ballot report at least two different values. */
 function hasRivalReports({ attempt }: PaxosState): boolean {
+  // Values are compared by their checksums. A promise that reports no value adds nothing to the list.
   const values = Object.values(attempt?.promises ?? {}).flatMap((report) => report?.value.checksum ?? [])
   return new Set(values).size > 1
 }

@@ -14,6 +14,10 @@ import { entryIn, type ReferenceTree } from './reference-tree.ts'
 //   latest     each validator's newest vote, as the fork choice counts it
 //   proofs     its evidence that a validator has cast conflicting votes, and can be "slashed"
 //
+// Time is divided into epochs, and each epoch has one _checkpoint_ block, whose ID is the checkpoint's `root`. A vote
+// links a source checkpoint to a later target. Two thirds of the stake on a link from a _justified_ source justify the
+// target too. If the target is the very next checkpoint, they also _finalize_ the source.
+//
 // A block's _branch_ is the stakes and checkpoints that result from the chain up to that block. The reference computes
 // it as of the block itself (`branchOf`), or as of a later time (`branchAsOfEpoch`, `branchAsOfNow`). These can differ
 // without any further block, because votes are counted only when an epoch ends.
@@ -92,6 +96,7 @@ export function finalityRule(reference: ReferenceTree): Rule {
     if (!isTakingPart(state)) return undefined
     const heightFinalizedBy = (id: BlockId): number => {
       const branch = reference.branchAsOfNow(state, id)
+      // `branch.finalized` is an epoch. Look up its checkpoint, and then that block's entry in the node's tree.
       return entryIn(state, checkpointOf(branch, branch.finalized).root).height
     }
 
@@ -116,6 +121,7 @@ export function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): s
     // The comparison is quadratic and runs at every step, so it covers only the newest votes.
     const recent = all.slice(-8)
     if (recent.some(isForged)) return `has accepted a forged vote in the name of ${validator}`
+    // The checks below apply only to a validator that has not been caught with conflicting votes.
     if (validator in proofs) continue
 
     if (recent.some((one) => recent.some((other) => contradict(one, other))))
@@ -124,7 +130,8 @@ export function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): s
     const newest = recent.at(-1)
     if (newest === undefined) continue
 
-    // The fork choice must count the newest of these votes, unless it counts one of a later epoch.
+    // The fork choice must count the newest of these votes, unless it counts one of a later epoch. The block that a
+    // vote supports is called `head` in the vote, and `root` in `latest`.
     const counted = latest[validator]
     const countsLaterVote = counted !== undefined && counted.targetEpoch > newest.target.epoch
     if (!countsLaterVote && counted?.root !== newest.head) return `does not count the latest vote by ${validator}`

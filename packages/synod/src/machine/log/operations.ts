@@ -27,7 +27,7 @@ import type { Note } from './notes.ts'
  * Numbers of sessions, commands and effects begin at 1.
  */
 export type Operation =
-  /** Opens a session, and closes those of the member's earlier starts. `opening` counts those starts. */
+  /** Opens a session, and closes those of the member's earlier starts. `opening` is the number of the current start. */
   | { readonly type: 'open'; readonly member: NodeId; readonly opening: number }
   /**
    * The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation.
@@ -35,8 +35,10 @@ export type Operation =
   | InputsOperation
   | CommandOperation
   /**
-   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` is true if the proposer knew that the members
-   * have libraries, such as SQLite, that behave differently. A command that depends on the difference is then rejected.
+   * Applies the earliest timer, if it is due at `time`.
+   *
+   * Members have different _dialects_ if their libraries, such as SQLite, behave differently. `isAmongDialects` is true
+   * if the proposer knew of such a difference. The timer's command is then rejected if its result depends on it.
    */
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
@@ -87,11 +89,11 @@ export type TimerOperation =
       readonly isAmongDialects: boolean
     }
   /**
-   * Moves some of the pending timers with this command to the waiting ones. A member cannot decide that from its own
-   * code, because members may have different code.
+   * Makes the pending timers with this command wait, because some member's code lacks the command. This goes through
+   * the log so that all members agree, whatever their own code has. One operation moves at most 1,000 timers.
    */
   | { readonly type: 'suspendTimers'; readonly command: string }
-  /** Moves some of the waiting timers with this command back to the pending ones. */
+  /** Makes the waiting timers with this command pending again, also at most 1,000 at a time. */
   | { readonly type: 'resumeTimers'; readonly command: string }
   /** Makes failed timers due. Its result lists the names that it has found. */
   | { readonly type: 'retryTimers'; readonly names: readonly string[] }

@@ -7,7 +7,10 @@ import {
 } from '../../../test/fixtures/replicate/text-machine.ts'
 
 // A command requests timers and events through its context. These tests cover the requests that must not take effect.
-// `run` applies a command, and returns the machine's state or the message of the command's error.
+//
+// A `TextMachine` does what a command's fields say: it schedules or cancels a timer, emits an event, or `fails`. `run`
+// applies a command, and returns the machine's state or the message of the command's error. `emptyTimer(name)` is a
+// timer whose own command does nothing.
 
 test('a rejected command changes no timer and emits nothing', () => {
   const tester = new TextMachine()
@@ -33,7 +36,7 @@ test('an event is rejected at level 0', () => {
 })
 
 test('a full table of timers refuses a new one, but lets a timer be replaced', () => {
-  // One timer fills the table.
+  // The table is full once its timers have `timersLength` characters. So the first timer is accepted, and fills it.
   const tester = machineWithLimits({ timersLength: 1, commandLength: 100 })
 
   // A command that succeeds returns the state, which is empty.

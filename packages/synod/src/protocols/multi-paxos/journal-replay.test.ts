@@ -17,7 +17,7 @@ import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-mem
 
 const membership = simpleMembership(['a', 'b', 'c'])
 const memberships = [{ index: 0, membership }]
-/** The fields that every record has. */
+/** The fields that every record has: the promised ballot, and the last decided slot. */
 const hardState = { promised: { round: 1, id: 'b' }, decided: 0 }
 /** A repair of the slots up to 6. It is not yet `known` what else was lost, because no peer has responded. */
 const repairThrough6 = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
@@ -43,16 +43,18 @@ function snapshotAt(index: number): Durable {
   return { type: 'snapshot', ...hardState, snapshot: { index, term: 1, membership }, through: index }
 }
 
-// After a loss, the slots before the snapshot may not hold the decided values, so they must stay dropped after a
-// restart.
+// A member normally keeps some slots that its snapshot covers, and serves them to peers. After a loss, those slots may
+// have holes, so the end of a repair drops them. A restart that replays the `repaired` record must drop them too.
 test('replaying the end of a repair compacts the log up to the snapshot', () => {
   const state = initialState()
   fold(state, emptyHead)
   fold(state, acceptedIn(1, 2, 3))
+  // The snapshot covers three slots, but only the first is dropped.
   const snapshot = { index: 3, term: 1, membership }
   fold(state, { type: 'snapshot', ...hardState, decided: 3, snapshot, through: 1 })
   expect(state.compacted).toBe(1)
 
+  // `digest` is a hash of the log. It is compared only if the replay has met a loss, so any value will do here.
   restore(state, { type: 'repaired', ...hardState, decided: 3, digest: 0 })
   expect(state.compacted).toBe(3)
 })
@@ -79,13 +81,15 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
 test('a segment head restores the length of a discarded log', () => {
   const state = initialState()
 
+  // Startup calls `loseRecords` for the unreadable record, and then reads the head.
   loseRecords(state)
   restore(state, { ...emptyHead, repair: repairThrough6 })
 
   expect(state.repair).toMatchObject({ known: false, through: 6 })
 })
 
-// Records that were queued when a segment began follow its head, and a power failure may tear them off.
+// A head is written ahead of the records that are still waiting for the disk. Here it says that slot 2 is decided, but
+// a power failure has destroyed the later record with the value of slot 2.
 test('the decided slot in a segment head is ignored, because its values may not be in the journal', () => {
   const state = initialState()
   fold(state, emptyHead)
@@ -113,6 +117,7 @@ test('a member uses the same membership before and after it starts', () => {
     { index: 9, membership: after },
   ]
 
+  // `bootstrap` returns the first record of a new member's journal.
   member.restore(member.bootstrap(before))
   member.restore({ ...emptyHead, decided: 9, last: 9, memberships: withChange })
   expect(member.status.committedMembership).toEqual(before)

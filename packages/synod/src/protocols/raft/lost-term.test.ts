@@ -4,7 +4,10 @@ import { World } from '../../../test/fixtures/raft/world.ts'
 
 // Goal: a member that may have forgotten a later term does not follow the leader of an earlier one. Method: b loses its
 // newest record, and gets an append before any peer has told it the latest term.
-test('a member that has lost its latest term does not follow a leader', () => {
+//
+// There is no later term in this run, but b cannot know that. The unreadable record might have been its vote in term 2,
+// and b must then not help the leader of term 1 to commit anything.
+test('a member that may have lost its latest term does not follow a leader', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
 
@@ -20,5 +23,6 @@ test('a member that has lost its latest term does not follow a leader', () => {
   const append = { term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 9 }
   world.raft('b').receive({ type: 'appendEntries', ...append, entries: [{ term: 1 }] }, 'a')
 
+  // b has neither recognized the leader nor stored the entry.
   expect(world.state('b')).toMatchObject({ leader: undefined, log: [] })
 })

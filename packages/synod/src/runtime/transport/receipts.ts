@@ -67,11 +67,15 @@ export class ReceiptTracker {
     return this.outstanding === 0 && this.sent === this.sentAtLastTick
   }
 
+  /** Called at the start of each tick. The connection reconnects if `unacknowledgedTicks` gets too high. */
   beginTick(): void {
     this.unacknowledgedTicks = this.outstanding === 0 ? 0 : this.unacknowledgedTicks + 1
   }
 
-  /** Call it after the tick's probes were sent, so that they do not make the connection look busy in the next tick. */
+  /**
+   * Called at the end of each tick. During the tick, an idle connection may send a _probe_, which measures the round
+   * trip. Its bytes are included here, so that they do not make the connection look busy in the next tick.
+   */
   endTick(): void {
     this.sentAtLastTick = this.sent
   }

@@ -11,9 +11,12 @@ interface Network {
 }
 
 /**
- * Decides when a healthy member must report no problem, while a minority of its cluster is faulty. It must do so
- * whenever it is certain to be in touch with a leader. The network may guarantee that, or the member's writes may
- * prove it.
+ * In one phase of a simulated run, a minority of the members is faulty. The healthy members must then not report a
+ * problem, such as being isolated. But that can be demanded only of a member that is in touch with a leader. There are
+ * two ways to know that it is:
+ *
+ * - The network guarantees it (`isLeaderCertain`).
+ * - The member's own writes prove it (`recordWrite`).
  */
 export class HealthExpectations {
   /**
@@ -36,9 +39,11 @@ export class HealthExpectations {
   }
 
   /**
-   * Records the end of a member's write, and returns whether it proves that the member has a leader with a quorum. That
-   * takes two prompt acknowledgements in a row: just after an election, the member may not have asked the new leader
-   * for a read index yet.
+   * Records the end of a member's write, and returns whether the member must now report no problem. A write is _prompt_
+   * if it is acknowledged within the longest supported round trip, which shows that there is a leader with a quorum.
+   *
+   * It takes two prompt writes in a row. A member judges its own health by periodically asking the leader for a read
+   * index, and not by its writes. At the first write after an election, it may not have asked the new leader yet.
    */
   recordWrite(id: NodeId, isAcknowledged: boolean, took: Milliseconds): boolean {
     const isPrompt = isAcknowledged && took <= this.roundTripMax

@@ -68,6 +68,7 @@ export function shrink<Simulated extends SimulatedNode, Node>(
   invariant: string,
   options: ShrinkOptions = {},
 ): Shrunk | undefined {
+  // `unjudged: false` includes the final checks, such as linearizability, because the violation may be in one of them.
   const outcome = simulate(subject, plan, { unjudged: false, beat: options.beat })
   const { violation } = outcome
   if (violation?.invariant !== invariant) return undefined
@@ -118,8 +119,8 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       this.removeNodes()
 
       // Try to remove halves, then quarters, and so on. Each size is tried on all lists before the next, because the
-      // large removals make every later run cheaper. The loop ends once the previous division, into `parts / 2`, was
-      // already fine enough to remove single events.
+      // large removals make every later run cheaper. The last division is the first that reaches single events: with 10
+      // events left, `parts` is 2, 4, 8 and 16.
       for (let parts = 2; parts / 2 < this.size && !this.shouldStop(); parts *= 2) {
         this.removeTimeRanges(parts)
         for (const name of lists) this.removeListParts(name, parts)

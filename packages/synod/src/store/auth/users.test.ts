@@ -34,12 +34,14 @@ test('a password change invalidates earlier logins', () => {
     now: 1,
   })
   expect(store.apply(loginWithOldPassword('token 1'))).toMatchObject({ type: 'users' })
-  const proposed: Operation = { type: 'caller', ...callerOf(store, 'alice'), operation: put('w1') }
+  // Alice proposes a put, which is applied only after her password has changed. The `caller` operation wraps it with
+  // her name and the auth revision at this moment.
+  const proposedBeforeChange: Operation = { type: 'caller', ...callerOf(store, 'alice'), operation: put('w1') }
 
   expect(applyAs(store, 'root', change({ type: 'userPassword', name: 'alice', password: bytes('new') }))).toBe('ok')
 
   expect(store.users.sessions.size).toBe(0)
-  expect(store.apply(proposed)).toMatchObject({
+  expect(store.apply(proposedBeforeChange)).toMatchObject({
     code: codes.unauthenticated,
     message: 'etcdserver: invalid auth token',
   })

@@ -13,6 +13,7 @@ import { errors, putOf, Store, type Operation } from '../index.ts'
 // of the log at a time. It returns true while there is more to do. These tests check that it changes nothing readable.
 // `storeWithHistory` has many changes to the key `hot`, and many deleted keys.
 
+/** The checksum of the history up to a revision, or the error message if it cannot be computed. */
 function hash(store: Store, revision: number): number | string {
   const hashing = store.hashKv(revision)
   return 'finish' in hashing ? hashing.finish() : hashing.message
@@ -40,6 +41,8 @@ test('readable revisions do not change while a compaction is reclaimed step by s
   expect(store.range({ ...everything, revision: middle - 1 })).toBe(errors.compacted)
 })
 
+// The first 1,500 puts fill the first pages of the log. Each round makes half of their remaining changes obsolete, so
+// reclaiming shrinks the same pages again and again.
 test('the remaining changes in a page are found however often it shrinks', () => {
   const store = new Store()
   const total = 1500

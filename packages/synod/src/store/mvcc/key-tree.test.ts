@@ -7,6 +7,8 @@ import { KeyTree } from './key-tree.ts'
 
 // Compares the B+ tree of keys with a sorted array. `ModeledTree` holds both, and each of its methods changes both. A
 // deleted key stays in the tree, and only stops being counted. A removed key is gone.
+//
+// The tree holds only the keys' numbers. A `KeyTable` has the text of each, and knows whether it still `exists`.
 
 const aText = fc.oneof(
   fc.integer({ min: 0, max: 999 }).map((number) => `key${number}`),
@@ -91,7 +93,8 @@ test('the first existing key is found without scanning the deleted keys before i
   const table = new CountingTable()
   const tree = new KeyTree(table)
 
-  // Add 20,000 keys, and delete all but one.
+  // Add 20,000 keys, and delete all but one. A deletion is recorded in the table, and `recount` then lowers the tree's
+  // counts of existing keys.
   for (let i = 0; i < 20_000; i++) {
     const text = String(i).padStart(6, '0')
     const key = table.add(keyBytes(text))

@@ -40,7 +40,7 @@ const aNewWatch = fc
   .map(({ key, end, back, puts }): Step => {
     return (member) => {
       const from = back === 0 ? 0 : Math.max(0, member.store.revision - back)
-      // A watch wants puts, deletions or both, but never neither.
+      // A watch wants puts, deletions or both, but never neither. `back > 5` merely serves as a coin toss for "both".
       member.watch(key, { rangeEnd: end, from, puts, deletions: !puts || back > 5 })
     }
   })
@@ -50,6 +50,7 @@ function compacting(back: number): Step {
   return (member) => member.apply(compact(Math.max(1, member.changes.length - back)))
 }
 
+/** Stops one of the readers from taking events. Any number selects one. */
 function pausing(reader: number): Step {
   return (member) => member.pauseReader(reader)
 }

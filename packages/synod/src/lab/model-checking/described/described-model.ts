@@ -64,12 +64,15 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
     const nodes = nodeNames(bounds.nodes)
     // The simulator draws new settings for each run. The search needs a single set, and takes the one of seed 1.
     const settings = description.settings?.(new Draws(1).for('settings'), nodes) ?? null
+    // Simulated signatures, for a protocol that signs its messages. `port(id)` signs as that node.
     const signatures = new VirtualSignatures()
+    // The client inputs, such as proposals. The search may give each to any node, at any time.
     const inputs = pickInputs(description, bounds.inputs).map((input) => ({
       name: `${input.method} ${valueText(input.argument)}`,
       call: (node: HostedProtocol) => node.ask(input),
     }))
 
+    // The search itself may add one more omission, through `onLargeChoice` below.
     const omissions = new Set<string>()
     if (inputs.length > 0) omissions.add(`inputs other than: ${inputs.map(({ name }) => name).join('; ')}`)
     if (settings !== null) omissions.add(`settings other than: ${valueText(settings)}`)
@@ -80,19 +83,22 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
 
     super({
       nodes,
+      // The search creates a wrapper for each node, and the wrapper creates the user's protocol.
       make: (env, self) =>
         new HostedProtocol(env, {
           make: (userEnv) => description.make(userEnv, nodes, settings, signatures.port(self)),
           inputCount: inputs.length,
           lateDisk: bounds.lateDisk,
+          // A protocol draws random numbers with `choose(n)`. For a large n, only the two extremes are tried.
           onLargeChoice: () => omissions.add(`results of choose(n) other than 0 and n - 1, for n above ${choicesMax}`),
         }),
       // `HostedProtocol` calls these extra methods of its environment, and each call is recorded in the history.
       abilities: ['started', 'asked', 'respond'],
-      // The messages in flight have no order.
+      // The messages in flight have no order, and identical ones are merged.
       network: 'set',
       sync: bounds.lateDisk ? 'event' : 'at once',
       recovers: description.recovers ?? true,
+      // What the history records, and which properties are checked: the user's invariants and coverage goals.
       history: pastOf(nodes, description.requests !== undefined),
       ...propertiesOf(description, skipped),
       // `otherTimeouts` limits the timers that have no limit of their own, which here is all of them.
@@ -119,7 +125,8 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
    */
   isFalseAlarm({ property, start, path }: Finding): boolean {
     const invariant = invariantsOf(this.description).find(({ name }) => name === property)
-    // An invariant that compares a node before and after one event becomes a `builtIn` property of the space.
+    // Some invariants compare a node before and after one event. The space checks those itself, with both states, and
+    // marks them as `builtIn`.
     const comparesTwoStates = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
     // Replaying an empty path gives the initial state, or undefined if there is none with this number.
     const { state: first } = replay(this, start.number, [])
@@ -127,6 +134,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
     // Only one of the user's invariants can raise a false alarm, and only if it was shown single states.
     if (invariant === undefined || comparesTwoStates || first === undefined) return false
 
+    // Collect the states along the path. The alarm is false if the invariant holds when it sees them all in order.
     const states = [this.participants(first)]
     replay(this, start.number, path, (state) => {
       states.push(this.participants(state))

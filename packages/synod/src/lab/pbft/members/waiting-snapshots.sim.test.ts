@@ -10,7 +10,11 @@ import {
 // they wrote the same snapshot, and only then does the member _adopt_ it. These tests show when waiting files are kept
 // and deleted.
 //
-// The members take a snapshot every 20 entries. `putsAt(id, from, to)` writes these numbers, one log entry each.
+// `clusterWithDDown` has the members a to d, of which d is down, so a needs the attestations of both b and c. The
+// members take a snapshot every 20 entries, and `failNextSnapshots` makes a member's next ones fail with a full disk.
+//
+// `putsAt(id, from, to)` writes these numbers, one log entry each. The cluster begins with the numbers 1 to 3, so the
+// tests go on with 4. `present(id)` is the running member.
 
 test('a snapshot file is kept until the member adopts a later one', () => {
   const cluster = clusterWithDDown()

@@ -5,11 +5,14 @@ import type { TellTerm } from '../messages.ts'
 // A member that may have forgotten a vote waits for a report from every peer that could still use that vote.
 //
 // `withDamagedB('abc')` is a cluster of a, b and c, in which b has lost the end of its journal. b asks for reports with
-// `askTerm`, and the tests play its peers. In b's `repair` state, `awaiting` lists the peers whose reports are missing,
-// and `hardState` stays false while b waits. `mayAcknowledge` says that the wait is over.
+// `askTerm`, and the tests play its peers. `report('abc')` is a report that lists a, b and c as the members.
+//
+// In b's `repair` state, `awaiting` lists the peers whose reports are missing. `hardState` says whether b can rely on
+// its term and vote again, so it is false while b waits. `mayAcknowledge` returns true once the wait is over.
 
 /** A report that lists these memberships: the newest one that the peer knows to be committed, and any later ones. */
 function reportListing(...memberships: TellTerm['memberships']): TellTerm {
+  // `memberships` replaces the list of members, so that argument is left empty.
   return report('', { memberships })
 }
 

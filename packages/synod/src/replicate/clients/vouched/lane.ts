@@ -13,7 +13,7 @@ import type { Question } from './statements.ts'
 export interface LaneParts {
   /** Which calls this lane carries. */
   readonly about: 'commands' | 'queries'
-  /** The connections to all members. */
+  /** The connections to all members. A `Link` is the connection to one of them. */
   readonly panel: Panel
   /** Chooses the member that is asked to propose a batch. */
   readonly proposers: ProposerChoice
@@ -91,7 +91,7 @@ export class Lane {
     return this.waiting.length > 0 || this.queriesToRepeat.length > 0
   }
 
-  /** Whether any call other than `other` is not settled yet. */
+  /** Whether any call is not settled yet, apart from `other`. The client uses that to leave out a call of its own. */
   hasCallsBeside(other: PendingCall | undefined): boolean {
     const inBatches = Array.from(this.batches, ({ calls }) => calls)
 
@@ -107,8 +107,8 @@ export class Lane {
   // Sending
 
   /**
-   * Sends as many batches as possible. If calls are left only because batches are being spaced out, it returns the time
-   * at which to call it again. A full batch is never held back for that reason.
+   * Sends as many batches as possible. A batch that is not full may have to wait for a pause after the previous one
+   * (`spacing`). In that case, this returns the time at which to call it again.
    */
   send(links: readonly Link[], now: number): number | undefined {
     const { panel, proposers, write } = this.parts
@@ -135,7 +135,10 @@ export class Lane {
     return undefined
   }
 
-  /** Whether the next batch would stay within the window of `batchWindow` numbers, and within the limit on length. */
+  /**
+   * Whether another batch may be sent. Its number must be less than `batchWindow` (16) ahead of the oldest batch in
+   * flight, and the batches in flight must be below the limit on their length.
+   */
   private get hasCapacity(): boolean {
     return this.lastSequence + 1 < this.lowestInFlight + batchWindow && this.lengthInFlight < lengthInFlightMax
   }

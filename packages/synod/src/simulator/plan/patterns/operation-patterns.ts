@@ -4,14 +4,25 @@ import { faultsAt, type Pattern } from './pattern.ts'
 
 // Patterns for strikes (scripted sequences of faults) that hit elections, writes and catching up.
 //
-// A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. With `of`, the event
-// counts only at that member. The step's fault lasts `for` milliseconds, while the next step already begins.
-// Steps name members by role: `actor` is the member at which the awaited event happened, `leader` is the latest leader,
-// `firstLeader` led when the strike began, and `follower` is one other voter, which also stands in for a missing
-// `learner`. `faultsAt` adds one or two random faults, each at one of the given events.
+// A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. Its fault lasts
+// `for` milliseconds, while the next step already begins. Steps name members by role:
 //
-// The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
-// suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
+//   actor        the member at which the awaited event happened
+//   leader       the latest leader
+//   firstLeader  the member that led when the strike began
+//   follower     one other voter
+//   learner      a learner, or the follower if there is none
+//
+// The generator draws random steps and times:
+//
+//   requests(role)  a short burst of client requests to that member
+//   fault(role)     a crash, stall or network fault at that member
+//   election()      a step that usually causes an election
+//   brief(), long() a time that is too short for a timeout, and one that suffices for an election
+//   time(min, max)  a time between these multiples of the election timeout
+//
+// `faultsAt` adds one or two random faults, each at one of the given events. An event that is listed twice is twice as
+// likely. strikes.ts defines all events and types of steps.
 
 /** Faults hit while the members campaign and vote. */
 export const duringElection: Pattern = (generator) => [
@@ -40,6 +51,7 @@ export const fullPipeline: Pattern = (generator) => {
   const target = pick<Role>(generator.stream, ['leader', 'follower'])
 
   return [
+    // Clients read from every member, while `target` gets 40 requests, one `every` few milliseconds.
     { type: 'reads', for: generator.long() },
     { type: 'requests', target, count: 40, every: generator.time(0.005, 0.04) },
     { after: generator.time(0.2, 0.8), ...generator.fault(pick<Role>(generator.stream, [target, 'leader'])) },
@@ -77,6 +89,8 @@ export const leaderInMinority: Pattern = (generator) => [
 
 /** Successive leaders each get their entries to one follower at most, so the logs diverge (Raft's Figure 8). */
 export const divergingLogs: Pattern = (generator) => {
+  // Drop the leader's outgoing messages, in half of the cases except those to one follower. The leader then appends
+  // entries that no majority gets, and crashes. Once a successor is elected, `heal` ends the partition.
   const isolateAndCrashLeader = (): Step[] => [
     generator.partition({
       group: ['leader'],

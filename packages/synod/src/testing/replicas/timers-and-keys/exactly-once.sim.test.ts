@@ -3,11 +3,12 @@ import { jobMachine, retryUntilOutcome, settings } from '../../../../test/fixtur
 import { Unknown } from '../../../core/index.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
-// Commands, timers and subscriptions keep their promises through crashes, partitions and snapshots.
+// Despite crashes, partitions and snapshots, each command is applied once, each timer fires once, and a subscriber sees
+// each event once. `settings` has one row for each consensus engine.
 //
 // In `jobMachine`, the command `add` emits "added <id>". With a delay, it also schedules a timer that emits "ran <id>".
 // Its outcome contains the time, so a second execution would have a different one. `replicas.replica()` is a random
-// member, and `heal()` ends the random faults.
+// member, and `heal()` ends the random faults. `retryUntilOutcome` repeats a call after each transient failure.
 
 const ids = Array.from({ length: 20 }, (_, id) => id)
 
@@ -18,21 +19,24 @@ function expectedEvents(hasTimers: boolean): string[] {
 
 /** The options by which the cluster recognizes a repeated call: a key, or for every third job a sequence number. */
 function deduplicationOptions(id: number) {
-  // With `lowest` and `since` at 0, the client still waits for all its calls, and began with the cluster.
+  // `lowest` is the oldest call that the client still waits for, and `since` is the number of commands that the cluster
+  // had applied before this call, as far as the client knows. Both stay at 0 here.
   return id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
 }
 
 test.each(settings)('each command, timer and event happens once despite faults: $engine', async (setting) => {
   await simulateReplicas({ machine: jobMachine, ...setting }, async (replicas) => {
+    // PBFT does not support timers.
     const hasTimers = setting.engine !== 'pbft'
     const expected = expectedEvents(hasTimers)
     const retried = async <Result>(call: () => Promise<Result>): Promise<Result> => retryUntilOutcome(replicas, call)
 
-    // The subscriber collects the events in `seen`. After every sixth event, it reconnects to a random member.
-    const first = await retried(async () => replicas.replica().read((_, { position }) => position))
+    // The subscriber collects the events in `seen`. After every sixth event, it reconnects to a random member, and
+    // resumes after the last event's `position`. Positions are strings that sort in the order of the events.
+    const startPosition = await retried(async () => replicas.replica().read((_, { position }) => position))
     const seen: { position: string; event: string }[] = []
     const listen = async (): Promise<void> => {
-      const after = seen.at(-1)?.position ?? first
+      const after = seen.at(-1)?.position ?? startPosition
       for await (const item of replicas.replica().subscribe({ after })) {
         seen.push(item)
         if (seen.length % 6 === 0) break
