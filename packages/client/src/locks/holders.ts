@@ -16,7 +16,7 @@ import { endOfQueue } from './key-requests.ts'
 async function holderOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<RangeResponse> {
   const oldest = endOfQueue(name, sortOrders.ascend)
   const write = (out: ProtoWriter): void => writeRange(out, oldest)
-  // `checking` wraps the decoder, so that it ends the timeline if the response shows a recovery.
+  // `checking` wraps the decoder. If a response shows that the cluster was restored, it ends the current timeline.
   const read = cluster.timelines.checking(readRangeResponse)
   const defaultTimeout = undefined
   return cluster.ask('/etcdserverpb.KV/Range', write, read, defaultTimeout, signal)
@@ -42,8 +42,8 @@ export async function* holders(
 }
 
 /**
- * Like `holders`, but yields undefined when there is no holder. With infinite `failoverTimeout`, it outlasts any
- * outage.
+ * Like `holders`, but yields undefined when there is no holder. `failoverTimeout` is how long to look for another
+ * member after a connection is lost. If it is Infinity, the iteration outlasts any outage.
  */
 export async function* holdersAndVacancies(
   cluster: Cluster,
@@ -51,7 +51,8 @@ export async function* holdersAndVacancies(
   failoverTimeout: number,
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
-  // Without a limit on failover, the read below outlasts an outage too. Both return undefined once `signal` is aborted.
+  // To outlast any outage, the read below must be retried as well. Either function returns undefined if `signal` stops
+  // the read.
   const attempt = failoverTimeout === Infinity ? retryThroughOutage : tryOnceUnlessStopped
   // The fingerprint of what was yielded last, so that a change further back in the queue yields nothing.
   let reported: string | undefined
@@ -67,7 +68,8 @@ export async function* holdersAndVacancies(
     if (current !== reported) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
     reported = current
 
-    // Wait for any change to the queue, and then read the holder again.
+    // Watch the queue until it changes, and then read the holder again. The watch also ends by itself after a lost
+    // connection or a compaction, which leads to a new read too.
     const followed = { ...keyRangeOf({ prefix: `${name}/` }), startRevision: header.revision + 1, prevKv: false }
     for await (const { events } of followRead(cluster, followed, { timeline, failoverTimeout, signal }))
       if (events.length > 0) break
@@ -76,7 +78,7 @@ export async function* holdersAndVacancies(
 
 /**
  * A string that changes when the holder or its value does, and is empty if there is no holder. The revision alone would
- * not do, because after a cluster has been recovered, another holder may have the same revision.
+ * not do, because after a restore from a backup, another holder may have the same revision.
  */
 function fingerprintOf(holder: KeyValue | undefined): string {
   return holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`

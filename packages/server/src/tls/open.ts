@@ -34,8 +34,16 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
 
+  // A `Credentials` holds one certificate with its key and CA, and is undefined here if no files are configured. The
+  // client port's certificate must be valid for a TLS server, at the hosts that the member advertises to clients.
   const clients =
     tls.clients && new Credentials(tls.clients, ['server'], hostCheck(clientHosts(config)), log, isRestart)
+
+  // `peers` is the peer port's certificate, and `outgoing` an optional second one for connecting to other members. The
+  // two flags are rules for another member's certificate:
+  //
+  // - `needsName`: it must contain that member's name. Otherwise the member's host is enough.
+  // - `acceptsOneUsage`: one without a name may be valid only for servers or only for clients, instead of for both.
   const { peers, outgoing, needsName, acceptsOneUsage } = openPeerCredentials(config, clients, log, isRestart)
 
   // Watch the files. A bug in that background job is logged, and must not stop the member.
@@ -43,10 +51,11 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   const job = new SideJob('the check of the certificates', log)
   const poller = new CertificatePoller(all, log, (error) => job.failed(error))
 
-  // A port has either a self-signed certificate or one from a file, or neither if it does not use TLS.
+  // A port has either a self-signed certificate (`automatic`) or one from a file, or neither if it does not use TLS.
   const automatic = automaticCredentials(config)
   const clientsFromFiles = clients && {
     ...callbacksOf(clients),
+    // If a CA (`authority`) is configured, clients must present a certificate too.
     requiresCertificate: clients.settings.authority !== undefined,
   }
   const peersFromFiles = peers && {

@@ -3,7 +3,8 @@ import { Bench, values, write } from '../../test/fixtures/journal/journal-bench.
 import { upTo } from '../../test/fixtures/journal/journal-setup.ts'
 
 // Once the log is compacted up to record n, `journal.cut(n)` releases the files (_segments_) that are no longer needed.
-// These tests prove that the journal reuses those files, and does not keep too many.
+// These tests prove that the journal reuses those files, and does not keep too many. It may always keep eight files,
+// and more if it needed more between its last two compactions.
 //
 // The records are numbers, which `write` appends and syncs on a virtual disk. `bench.run()` completes pending disk
 // operations. `values` lists the numbers that a scan has found, with 'hole' for each loss.
@@ -14,6 +15,7 @@ describe('a journal that is compacted', () => {
     bench.formatted()
     const { journal } = bench.opened()
 
+    // Each round writes 100 records, and compacts all but the last 50.
     for (let round = 0; round < 20; round++) {
       write(bench, journal, round * 100 + 1, round * 100 + 100)
       journal.cut(round * 100 + 50)
@@ -45,7 +47,7 @@ describe('a journal that is compacted', () => {
       expect(journal.segments.inUse).toHaveLength(1)
     }
 
-    // The first rounds allocate the few files that the later ones reuse.
+    // The first rounds allocate at most eight files, which the later ones reuse.
     expect(allocated.mock.calls.length).toBeLessThan(9)
     expect(removed).not.toHaveBeenCalled()
 
@@ -64,6 +66,7 @@ describe('a journal that is compacted', () => {
       bench.run()
     }
 
+    // A long interval needs many files. All are kept, so the next, slightly shorter interval needs no new one.
     writeAndCompact(1, 1500)
 
     const allocated = vi.spyOn(bench.disk, 'allocate')

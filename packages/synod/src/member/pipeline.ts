@@ -85,8 +85,10 @@ export interface Departure {
  * member.
  *
  * A command's _departure_ is the moment at which it is proposed. The caller asks for the `nextDeparture`, and reports
- * each decision to `commandDecided`. From the decisions, this class learns two limits: the spacing, which is the time
- * between two commands, and the window, which is the bytes in flight.
+ * each decision to `commandDecided`. From the decisions, this class learns two limits:
+ *
+ * - The _spacing_ is the time between two commands. It keeps the leader's engine from being overloaded.
+ * - The _window_ is the number of bytes in flight. It keeps queues from building up on the links.
  *
  * A command's `receiver` is the member that it is handed to. That is the leader, except in a Byzantine cluster, where
  * each member hands its commands to its own engine.
@@ -113,8 +115,9 @@ export class Pipeline {
     if (bytes <= smallCommandBytes || queued >= longQueueCommands) return false
     if (faultModel.isByzantine || status.leader === undefined) return false
 
-    // With a link time of 100 ms and a spacing of 10 ms, ten commands are on the links at once. A command is then too
-    // large if it exceeds a tenth of the window. The comparison is written without that division.
+    // `linkTime / spacing` commands are on the links at once, and share the window. For example, if a command spends
+    // 100 ms on the links and one leaves every 10 ms, each may have a tenth of it. The comparison below is
+    // `bytes > windowBytes / (linkTime / spacing)`, without the divisions.
     return bytes * this.linkTime(status.leader) > this.windowBytes * this.spacing
   }
 
@@ -180,6 +183,7 @@ export class Pipeline {
     if (areDisksFast || faultModel.isByzantine) return Infinity
 
     const isStuck = ports.clock.now() - oldest.at > stuckFactor * syncTime
+    // The options allow `undecided` commands in flight, of `commandBytes` each. More may leave here, but no more bytes.
     const isAtByteLimit = bytesInFlight >= options.proposals.undecided * options.proposals.commandBytes
     return isStuck || isAtByteLimit ? Infinity : newest.at + syncTime / commandsPerSlowSync
   }
@@ -212,8 +216,9 @@ export class Pipeline {
 
     // The example below has three voters, an `undecidedMax` of 32, and a latency of 200 ms.
     //
-    // Step 1: how many commands could the leader have decided while this one was in flight? If each stays at the leader
-    // for 100 ms, that capacity is 0.95 * 32 * 2, or about 60.
+    // Step 1: how many commands could the leader have decided while this one was in flight? If the way to the leader
+    // and back takes 100 ms, each command is undecided there for the other 100 ms. Each of the 32 places is then used
+    // twice in 200 ms, so the capacity is 0.95 * 32 * 2, or about 60.
     const timeAtLeader = Math.max(spacingMin, latency - links.roundTrip(receiver))
     const capacity = (utilization * engine.undecidedMax * latency) / timeAtLeader
 

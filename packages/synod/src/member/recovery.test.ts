@@ -36,7 +36,8 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
   }
   const recovery = new Recovery(core as unknown as MemberCore)
 
-  // `Recovery` asks for an election only after several checks in a row have come to the same conclusion.
+  // `Recovery` asks for an election only after five checks in a row have come to the same conclusion. Reports expire,
+  // so the peers repeat theirs before each check. In a report, `decided` is the commit index.
   for (let checks = 0; checks < 10; checks++) {
     for (const [id, decidedTerm] of Object.entries(decidedTerms)) {
       const decided = decidedTerm === recoveryTerm ? lastIndex : oldCommitIndex
@@ -52,6 +53,7 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
 // All logs end at the same index, but that does not prove that the recovery is complete: a Multi-Paxos log can reach an
 // index and still lack the slots before it.
 test('a recovery is repeated until a quorum has committed an entry of its generation', () => {
+  // Member a has not. So c alone is one of three, and b and c together are a quorum.
   expect(stageWith({ b: oldTerm, c: recoveryTerm })).toBe('due')
   expect(stageWith({ b: recoveryTerm, c: recoveryTerm })).toBe('allowed')
 })

@@ -93,7 +93,11 @@ export class Replica {
     const { state, signals } = this
     this.parts = parts
 
-    // The member, and what runs inside it.
+    // The member, and what runs inside it. When a command throws, the members vote on whether to reject it, and `guard`
+    // counts those votes.
+    //
+    // A graceful stop waits for the calls that were forwarded to the leader. `onLeader` tracks them, and is built
+    // further down, so the member gets a function that looks it up later.
     const hasForwardedCalls = (): boolean => this.onLeader?.hasCalls === true
     const { quarantine, guard, machine, member } = assembleMember(parts, { signals, state, hasForwardedCalls })
     this.quarantine = quarantine
@@ -105,7 +109,8 @@ export class Replica {
     // What nearly every part needs. The parts see the member through `local`, and most need only the machine's state.
     const shared: SharedParts = { member: this.local, machine: machine.state, signals, log }
 
-    // The parts for time and upgrades.
+    // The parts for time and upgrades. `catchUp` notices when the member has applied everything that was committed
+    // before its start.
     const catchUp = new CatchUp(member, signals)
     const clock = new ClusterClock({ ...shared, host })
     const keyRetention = keyRetentionOf(parts)
@@ -114,7 +119,8 @@ export class Replica {
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
 
-    // The parts that check that all members have the same state, and reject the same commands.
+    // The parts that check that all members agree. `rejections` sends the guard's votes. `reporter` puts checksums of
+    // this member's state into the log, `comparison` compares them, and `hints` suggests the cause of a difference.
     const hints = new Hints({ ...shared, code, runtime: host.runtime, isByzantine })
     const rejections = new Rejections({ ...shared, guard })
     const agreement = { ...shared, machine, guard, quarantine, state }
@@ -127,6 +133,7 @@ export class Replica {
 
     // The parts that serve the user, as far as `state` allows: commands, reads and streams.
     const serving = { ...shared, state, transitions }
+    // The commands that the user's machine declares by name, if it does.
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
     const mayRunOnLeader = handlers !== undefined && !isByzantine
@@ -142,13 +149,15 @@ export class Replica {
     this.subscriptions = new Subscriptions({ ...serving, host })
     this.events = new Events({ ...serving, watched: member, versionSwitch })
 
-    // The leader's work. These parts run on signals alone, so nothing needs to refer to them.
+    // The leader's work: it fires timers, and passes the _effects_ that commands request to the user's `perform`. These
+    // parts run on signals alone, so nothing needs to refer to them.
     const { perform, concurrentEffects = 16, effectTimeout = defaultEffectTimeoutMs } = parts
     const leading = { ...serving, events: this.events }
     new Timers({ ...leading, execution, code, clock }).start()
     if (perform === undefined) warnOfUnperformedEffects(leading)
     else new Effects({ ...leading, perform, concurrency: concurrentEffects, timeout: effectTimeout }).start()
 
+    // If the machine keeps its own files, as SQLite does, keep checking them for damage.
     verifyStorage(machine, this.local, signals)
   }
 

@@ -9,9 +9,11 @@ import {
   type Plan,
 } from './index.ts'
 
-// Goal: only a fault during the protocol's work counts as overlapping it. The work lasts from the first input to the
-// last new decision. Method: node a gets an input at 1,000 ms, and decides at 1,500 ms. It repeats that decision after
-// each restart, which does not count as work.
+// The simulator reports whether a run's faults hit the protocol while it was at work (`faultsOverlapped`), because
+// faults at other times test little. The work lasts from the first input to the last new decision.
+//
+// Goal: only a fault in that time counts. Method: node a gets an input at 1,000 ms, and decides at 1,500 ms. It repeats
+// that decision after each restart, which does not count as work.
 
 type Env = ParticipantEnvironment<never, number>
 
@@ -51,10 +53,10 @@ const subject = describeProtocol({
   make: (env: Env) => new Slow(env),
   inputs: { ask: () => null },
   // The work is finished when every node that got an input has decided.
-  settled: (core) => core.every(({ state, decided }) => state.asked === 0 || decided.length > 0),
+  settled: (nodes) => nodes.every(({ state, decided }) => state.asked === 0 || decided.length > 0),
 })
 
-/** Two nodes with these faults, and no liveness check. Node a gets an input at each of the `inputTimes`. */
+/** Two nodes with these faults, and no liveness check (`patience: 0`). Node a gets an input at each of `inputTimes`. */
 function planOf(faults: readonly Fault[], inputTimes: readonly number[] = [1000]): Plan {
   const operations = inputTimes.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
   const quiet = drawPlan(subject, 1, { nodes: 2, duration: 4000, without: 'all' })

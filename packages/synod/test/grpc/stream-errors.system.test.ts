@@ -81,13 +81,15 @@ for (const { title, frames, code } of cases) {
     const laterRequest = request(9, '/t.T/Keep')
     const ping = frame(FrameType.ping, noFlags, 0, Buffer.alloc(8))
 
-    // The response to the final PING shows that the server has handled everything before it.
+    // A valid request and a PING follow the faulty frames. The response to the PING shows that the server has handled
+    // all of that, and still serves the connection.
     wire.socket.write(Buffer.concat([hello, ...frames, laterRequest, ping]))
     const received = await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
 
     // The payload of RST_STREAM is the error code.
     const firstReset = received.find(({ type }) => type === FrameType.rstStream)
     expect(firstReset?.payload.readUInt32BE()).toBe(code)
+    // GOAWAY would end the whole connection.
     expect(received.some(({ type }) => type === FrameType.goaway)).toBe(false)
   })
 }

@@ -5,9 +5,11 @@ import { DirectoryAdmission, Joiners, Participant, signerFeature } from '../../s
 import { defaultPaxosOptions, Paxos, paxosCodec, type Durable, type Message } from '../../src/protocols/paxos/index.ts'
 import { World } from '../../src/simulator/index.ts'
 
-// Goal: a member's rules for joiners hold for handshakes that `runParticipant` would not send, and for joiners that
-// vanish. Method: one simulated member, to which the test passes handshakes. Its protocol plays no part.
-// A joiner is a node outside the founding members. It is a signer if it signs blocks or votes.
+// A `Participant` runs one protocol on a node. Its group has fixed members, and may admit further nodes, the _joiners_.
+// A joiner is a _signer_ if it signs blocks or votes.
+//
+// Goal: a member's rules for joiners hold even for handshakes that a correct joiner would not send, and for joiners
+// that vanish. Method: the test passes handshakes directly to the simulated member a. Its protocol plays no part.
 
 const contacts = { a: '', b: '' }
 
@@ -32,6 +34,7 @@ class Members {
     const joiners = new Joiners({ ports, contacts, nodes: this.nodes, max: 1, urlProblem: ignore, left: ignore })
     if (id === 'a') this.joiners = joiners
 
+    // The admission decides which handshakes to accept.
     const identity = { cluster: 'participants', self: id, diskId, protocol: paxosCodec.protocol }
     const admission = new DirectoryAdmission({
       ports,
@@ -90,6 +93,7 @@ test('a joiner cannot stop a member by refusing it', () => {
   const members = new Members()
   members.greet('e')
 
+  // The joiner claims that a has lost its disk. From another member, that refusal would stop a.
   members.a.refused('e', { code: 'lost-disk', message: 'member a is registered with another disk' })
 
   expect(members.a.phase).toBe('running')

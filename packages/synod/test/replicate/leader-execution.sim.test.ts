@@ -4,9 +4,9 @@ import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.t
 import { runLedgerCampaign, type Plan } from '../fixtures/replicate/ledger-campaign.ts'
 
 // Goal: with `execution: 'leader'`, commands are linearizable and take effect once, and nothing uncommitted is seen.
-// Method: callers on all members append to a ledger during faults, leader changes and deployments. Every response, read,
-// event and effect is then compared with the final ledger. For a longer search, set LEDGER_SEEDS to the number of seeds
-// for each setting. Two scripted scenarios follow this campaign.
+// Method: callers on all members append to a ledger during faults, leader changes and deployments. Every response,
+// read, event and effect is then compared with the final ledger. For a longer search, set LEDGER_SEEDS to the number of
+// seeds for each setting. Two scripted scenarios follow this campaign.
 
 const seedsPerSetting = Number(process.env['LEDGER_SEEDS'] ?? 1)
 
@@ -28,12 +28,16 @@ const plans = settings.flatMap((setting, index) =>
 test.each(plans)('$kind on $engine stay linearizable while the $changes changes: seed $seed', async (plan) => {
   const situations = await runLedgerCampaign(plan)
 
-  // The campaign throws if a check fails. It must also have reached these situations, or it would prove little.
+  // The campaign throws if a check fails. It must also have reached these situations, or it would prove little: a call
+  // that got its outcome, and calls that failed with each of these errors and codes.
   const goals = ['outcome', 'rejected: aborted', 'rejected: invalid', 'unknown: aborted']
   if (plan.changes === 'code') goals.push('a command ran twice')
   expect(goals.filter((goal) => !situations.has(goal))).toEqual([])
 })
 
+// When a command throws on every member, the members vote on its rejection, in case their code differs. A stored
+// rejection that an idempotency key repeats is the same under any code, and must need no vote. Otherwise members that
+// all restart with other code would each withhold their vote, and all of them would stop.
 test('other code starts after a power failure, although a key has just repeated a rejection', async () => {
   const schema = { unused: table<string, number>() }
   const refuse = (): never => {

@@ -8,6 +8,9 @@ import { printWarning } from '../../terminal/output.ts'
 
 // Reads the data for `synod snapshot status` and `restore`: a snapshot file, or the data directory of a stopped etcd
 // member. Such a directory has a database and a write-ahead log (WAL), which may hold newer writes.
+//
+// Each source has a _digest_, a hash from which `restore` derives the new cluster's ID. Restored members can therefore
+// form a cluster only if their digests are equal. A snapshot's digest is the hash of its database file.
 
 /** The data that `status` and `restore` work on. It comes from a snapshot file, or from etcd's data directory. */
 interface Source extends ReadSnapshot {
@@ -28,9 +31,9 @@ export async function readSource(path: string, options: ReadOptions, etcdWalDir:
   if (v2Warning !== undefined) printWarning(v2Warning)
   const bytes = statSync(etcdFiles.database).size
 
-  // Suppose that the user restores this member from etcd's database file, and the other members from copies of that
-  // file. The copies lie outside etcd's directory, so they are read as snapshots. All members must get the same digest,
-  // so read the original as a snapshot too. That is possible only if the WAL has no writes that the database lacks.
+  // A special case: the user names the database file itself, and may restore the other members from copies of it. The
+  // copies lie outside etcd's directory, so they are read as snapshots. To get the same digest, read the original as a
+  // snapshot too. That would lose writes if any had to be `replayed` from the WAL, so it is done only if none were.
   const isDatabaseNamed = etcdFiles.database === path
   if (isDatabaseNamed && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
 

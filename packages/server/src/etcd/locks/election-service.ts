@@ -10,7 +10,10 @@ import { QueuePlace } from './queue-place.ts'
 // The handlers of v3electionpb.Election. Each candidate puts a key under the election's name, attached to its lease.
 // The candidate whose key was created first is the leader, and the value of that key is what the leader proclaims.
 //
-// The transport reuses the memory of `message`, so a handler copies whatever it needs after a wait.
+// A handler gets the server's parts (`etcd`), the gRPC call (`unary`) and the encoded request (`message`). The
+// transport reuses the memory of `message`, so a handler copies whatever it needs after a wait.
+//
+// A `DelegatedCall` makes requests to the store in the client's name. If one fails, it ends the call with that error.
 
 /**
  * A client's proof of leadership. `rev` is the revision that created its key, which is greater for each later leader.
@@ -21,13 +24,19 @@ const notLeader = { code: Code.unknown, message: 'election: not leader' }
 const noLeader = { code: Code.unknown, message: 'election: no leader' }
 const noLeaderKey = { code: Code.unknown, message: '"leader" field must be provided' }
 
-/** Joins the election's queue, and responds when the client has become the leader. */
+/**
+ * Joins the election's queue, and responds when the client has become the leader. The steps run in this order:
+ *
+ * 1. `withLease` grants a lease, if the client has given none.
+ * 2. `enter` puts the client's key, unless it exists already.
+ * 3. `replaceValue` updates an existing key that has another value.
+ * 4. `waitToLead` waits until all earlier keys are gone, and then calls `respond`.
+ */
 export function campaign(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const request = decode('v3electionpb.CampaignRequest', message.slice())
   const { name, value } = request
   const call = new DelegatedCall(etcd, unary)
 
-  // If the client has given no lease, `withLease` grants one.
   call.withLease(request.lease, (lease) => {
     const place = new QueuePlace(call, name, lease)
     place.enter(value, (revision, existingKey) => {

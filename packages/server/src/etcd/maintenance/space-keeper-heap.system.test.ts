@@ -4,6 +4,9 @@ import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fix
 
 // Besides the quota, the `SpaceKeeper` limits the store's use of the Node.js heap (`storeHeapBytes`). At that limit, it
 // raises the NOSPACE alarm, and writes are rejected. The keeper does its periodic work only in `tickKeeper`.
+//
+// Most data is off the heap, so `store.heapBytes` is an estimate: 8 bytes for each key, and 4 for each change. Long
+// keys and leased keys cost more. `putBytes(size, key?)` puts a value of that size, and returns 'ok' or the error.
 
 test('writes are rejected with the cause before the keys fill the heap, until keys are deleted', async () => {
   const { node, client, store, keeper, ownId, putBytes, compactAll, tickKeeper, activeAlarms } =
@@ -16,7 +19,7 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
     expect(keys).toBeLessThan(100)
   }
 
-  // The quota is far away, and the heap limit was exceeded by at most the last key.
+  // The quota is far away, and the heap limit was exceeded by at most the last key, which costs 12 bytes.
   expect(store.sizeBytes).toBeLessThan(quotaBytes / 2)
   expect(store.heapBytes).toBeLessThan(storeHeapBytes + 20)
 
@@ -40,6 +43,7 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
   expect(await putBytes(0, 'another')).toBe('ok')
 })
 
+// Both kinds of keys count with their length. A lease adds 96 bytes to each of its keys.
 test.each([
   { what: 'long keys', keyLength: 4096, lease: 0n, heapBytesPerKeyMin: 4096 },
   { what: 'keys with a lease', keyLength: 100, lease: 7n, heapBytesPerKeyMin: 190 },
@@ -80,7 +84,7 @@ test('index bounds count toward the heap, since they are keys', async () => {
 test('writes are rejected before a lease has more keys than a V8 set can hold', async () => {
   const { node, store, keeper, putBytes } = await startSmallQuotaNode()
   Object.assign(node.config, { storeHeapBytes: Infinity })
-  // Pretend that this many keys have a lease.
+  // Pretend that the number of keys with a lease has reached its limit.
   store.leases.keyCount = 6_000_000
 
   expect(await putBytes(1)).toEqual(noSpaceError)

@@ -7,6 +7,10 @@ import { watched, type Watchdog } from './watchdog.ts'
 
 // Simulates one run of a student's solution, for the random checks of `synod exercise`. A monitor checks every step of
 // the solution against the protocol's rules. The simulator adds a few checks of its own, such as that for progress.
+//
+// An exercise has several stages, and an `Attempt` is a solution together with its exercise and the stage to check. A
+// random run may put a rule to the test that the student learns only in a later stage, the `postponed` rule. A run
+// that breaks it is _void_: it ends, but does not count as a failure.
 
 const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
 const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
@@ -20,7 +24,7 @@ export interface FailedRun {
   readonly violation: Violation
   /** The explanation for the student. It comes from the monitor, or is derived from the violation. */
   readonly finding: Finding
-  /** It knows which call is endless, if any. A repetition of the run needs it to get past that call. */
+  /** Knows which call of the student's code loops forever, if any. A replay needs that to get past the call. */
   readonly watchdog: Watchdog
 }
 
@@ -47,7 +51,6 @@ export function monitoredSubject<State, Message extends Typed>(
     // soon as the function that `watch` creates returns a message.
     invariants: [
       { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
-      // The `postponed` rule belongs to a later stage. Breaking it makes the run void: it ends, but does not fail.
       { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
     ],
   })
@@ -78,8 +81,8 @@ function describeViolation<State, Message extends Typed>(
   const noAdvice = ''
   if (invariant !== 'progress') return monitor.describe(invariant, message, noAdvice)
 
-  // The message has the form "nodes a, b made no progress …: a has …". Cut off the nodes' states at its end, because
-  // the report shows them in a shorter form.
+  // The message has the form "nodes a, b made no progress …: a has …". Cut off the nodes' states at its end,
+  // because the report shows them in a shorter form.
   const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
 
   // The simulator may leave some nodes disconnected. The message then names the connected ones, and only their states

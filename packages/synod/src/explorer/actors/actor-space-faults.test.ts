@@ -9,7 +9,11 @@ import { search } from '../search/search.ts'
 import type { NetworkKind } from './system.ts'
 
 // Goal: the model checker either explores duplicates and power failures, or reports them in `space.leftOut()`. Method:
-// node a sends some words and persists a numbered record for each. Each node lists the messages that it has `heard`.
+// node a sends some words, and persists the records 1, 2 and so on, one for each word. In a node's state, `heard` lists
+// the messages that it has received since its last start, and `kept` is the last record that it restored from its disk.
+//
+// A _space_ has all states of that system. A `counterexample` lists the events that lead to a violated property, such
+// as `heardOnce`, which says that no node receives a second message.
 //
 // There are three kinds of network here: `set` merges identical messages in flight, `multiset` counts them, and
 // `ordered` keeps a queue for each pair of nodes.
@@ -57,7 +61,8 @@ describe('a power failure', () => {
     { network: 'multiset', aSends: ['hello', 'hello'] },
     { network: 'ordered', aSends: ['hello', 'again'] },
   ])("loses a node's messages to itself, with the network kind $network", ({ network, aSends }) => {
-    // Only `restore` sets `kept`, so `kept > 0` shows that a has restarted. Such a node does not send its words again.
+    // Node a sends the words to itself. `kept > 0` shows that it has restarted, and then it does not send them again.
+    // So whatever it hears in that state would have survived the power failure.
     const heardAfterwards: TalkerProperties = [
       {
         kind: 'always',
@@ -92,6 +97,6 @@ describe('a power failure', () => {
 })
 
 test('bounds that overflow the budget are rejected', () => {
-  // Each of these counters needs 17 bits, and all of them share 31.
+  // A state packs its counters of faults, the budget, into 31 bits. These two would need 17 bits each.
   expect(() => createSpace({ aSends: [], bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
 })

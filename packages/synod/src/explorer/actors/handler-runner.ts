@@ -19,8 +19,13 @@ export const failedAssertion = 'assertions'
  * One protocol instance serves all images. Each run assigns it a copy of the image's state and calls the handler, in an
  * environment that only records what the handler asks for.
  *
- * Of an image's disk, `durable` is the state that a restart would rebuild from the synced records. `unsynced` lists the
- * records that a crash may still lose, and `held` the messages that wait for their sync.
+ * These fields of an image describe its disk:
+ *
+ * - `durable` is the state that a restart would rebuild from the synced records.
+ * - `unsynced` lists the records that a crash may still lose, and `held` the messages that wait for their sync.
+ * - `beforeDamage` is set once the disk has lost synced records. It is the value that `durable` had until then.
+ *
+ * The `System` is the model: it creates the protocol, and has the properties to check and the bounds of the search.
  */
 export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
@@ -35,8 +40,8 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     this.system = system
     this.self = self
     this.environment = new Recorder<P>(self, ['decide', ...(system.abilities ?? [])])
-    // `Env` may have methods beyond the standard ones. The recorder adds those at run time, from the names in
-    // `abilities`, so the compiler cannot verify that it has them all.
+    // A protocol's environment (`Env`) may have extra methods, whose names the model lists in `abilities`. The recorder
+    // adds those at run time, so the compiler cannot verify that it has them all.
     const environment: EnvironmentOf<P> = this.environment
     this.protocol = system.make(environment as Env, self)
     this.disks = new DiskModel(this.protocol, system)
@@ -91,7 +96,8 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /**
    * Runs the handler once for each combination of its random choices. Which choices a handler makes is known only after
-   * it has run, so each run's choices are the basis for the next combination.
+   * it has run, so `advanceToNextCombination` changes the last run's choices in place, like an odometer. A handler that
+   * tosses two coins runs with (0, 0), (0, 1), (1, 0) and (1, 1).
    */
   private runAllChoices(image: Up<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     const outcomes: OutcomeOf<P>[] = []

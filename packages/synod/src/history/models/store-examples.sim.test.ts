@@ -82,6 +82,7 @@ describe('observations', () => {
 
   test("that exceed the incremental checker's limit change its verdict to unknown", () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
+    // A read and two puts overlap, and the puts get no response. The checker must therefore keep several orders open.
     recorder.invoke('a', 0, { type: 'get', key: 'a', revision: 1 })
     recorder.invoke('b', 0, { type: 'put', key: 'b', value: 'y' })
     recorder.observed(0, 2, [{ type: 'put', key: 'b', value: 'y' }])
@@ -91,8 +92,8 @@ describe('observations', () => {
     // No client wrote this one, so the history is not linearizable.
     recorder.observed(1, 4, [{ type: 'put', key: 'a', value: 'x' }])
 
-    // A configuration is one way in which the calls so far may have taken effect. The checker runs out of them before
-    // it can prove the violation.
+    // A configuration is one way in which the calls so far may have taken effect. This history needs more than three,
+    // so the checker gives up before it can prove the violation.
     const configurationsMax = 3
     const checker = new IncrementalChecker(store(), configurationsMax)
     for (const event of recorder.history().events) checker.feed(event)

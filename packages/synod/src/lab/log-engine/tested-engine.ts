@@ -13,7 +13,9 @@ export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, S
 /**
  * Describes a log engine to `StoreRun`, which simulates a cluster that uses it. Raft, Multi-Paxos and PBFT each provide
  * such a description. `Message` is what the engine sends, `Durable` is a record that it writes to disk, and `Node` is
- * the view of one member that its invariants read.
+ * the view of one member that its invariants read. `MayRepair` is the part of that view that all engines have.
+ *
+ * A run follows a _plan_, which lists its faults and requests, and has randomly drawn `settings` for the engine.
  */
 export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   readonly engine: Engine<Message, Durable>
@@ -32,7 +34,7 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   observe(id: NodeId, settings: unknown): ObservedEngine<Message, Durable, Node>
 }
 
-/** Follows one member's engine across restarts. */
+/** Follows one member's engine across restarts. The time from one start to the next is an _incarnation_. */
 export interface ObservedEngine<Message, Durable, Node> {
   /** The view that invariants receive. */
   readonly node: Node

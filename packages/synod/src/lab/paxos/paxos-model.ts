@@ -68,10 +68,11 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
     // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
+    // The history lists each decided value by its `origin`, the name of its proposer.
     history: decidedValues(({ origin }) => origin),
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => disagreement(decided) },
-      // The simulator's invariants, each adapted to check a single state.
+      // The simulator's invariants, each adapted to check a single state of the whole system (a `Situation`).
       ...paxosInvariants
         .filter(({ name }) => !stepInvariants.has(name))
         .map((invariant) => inOneSituation<PaxosState, PaxosPast>(invariant)),
@@ -84,12 +85,14 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
       { kind: 'sometimes', name: 'two ballots at once', seen: twoBallots },
       { kind: 'sometimes', name: 'a value of another ballot is proposed', seen: anyNode(isAdopted) },
     ],
+    // `betweenTwo` adapts an invariant to see a node before and after each event.
     steps: paxosInvariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<PaxosState>),
     bounds: {
       crashes,
       timeouts: { retry: retries },
       // A timer fires only at a node that has been asked to propose a value (its `wish`). Any other node would start a
-      // ballot only to learn the chosen value. `firesText` tells the user that those ballots are left out.
+      // ballot only to learn the chosen value. The search's report lists what its bounds have left out, and uses
+      // `firesText` and `withinText` for that.
       fires: (_, state) => state.wish !== undefined,
       firesText: 'ballots of those who want to know what was chosen, and wish for nothing',
       // The search offers each input to every node, so the input itself makes sure that only its proposer acts on it.

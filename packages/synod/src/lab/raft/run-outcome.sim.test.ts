@@ -17,7 +17,7 @@ describe('the outcome of a run', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
     const add = { type: 'addVoter', operation: { type: 'addVoter', id: 'd' }, newcomers: [{ id: 'd', after: 0 }] }
     const transfer = { type: 'transfer', operation: { type: 'transfer', of: [] }, newcomers: [] }
-    // The node x does not exist, so the transfer is never sent.
+    // The node x does not exist. So the addition goes to b, and the leadership transfer is never sent.
     const errands = [
       { ...add, at: 3000, nodes: ['x', 'b'] },
       { ...transfer, at: 3000, nodes: ['x'] },
@@ -44,6 +44,7 @@ describe('the outcome of a run', () => {
 describe('a fault', () => {
   test('that is scheduled after the fault phase never takes effect, even during the liveness check', () => {
     const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, without: 'all' })
+    // Faults happen only before the plan's `duration` ends. The liveness check begins then.
     const late = { type: 'crash', at: 2000, for: 500, node: 'a' } as const
 
     const outcome = simulate(raftSubject, { ...quiet, operations: [], faults: [late] })
@@ -60,6 +61,7 @@ describe('a fault', () => {
     const runWithCrashAt = (at: number): ReturnType<typeof simulate> =>
       simulate(raftSubject, { ...plan, faults: [{ ...crash, at }] })
 
+    // Node d is added at 3,000 ms, and starts at 4,000 ms.
     const beforeAddition = runWithCrashAt(2000)
     const beforeStart = runWithCrashAt(3500)
     const afterStart = runWithCrashAt(4500)
@@ -75,8 +77,9 @@ describe('liveness', () => {
   test('a quorum that makes no progress is a violation that reports the state of each node', () => {
     const quiet = drawPlan(raftSubject, 11, { nodes: 5, duration: 3000, without: 'all' })
     const plan = { ...quiet, operations: [], patience: 5000 }
-    // A run's `core` are the nodes that must make progress within `patience` ms after the faults. Two of five nodes are
-    // not a quorum, and the others stay faulty, so some of these plans must fail.
+    // The liveness check chooses some nodes, the `core`, which must make progress within `patience` ms. Each of the
+    // others gets a random lasting fault. Here the core is only two of five nodes, so it needs help from a faulty node.
+    // Some of those faults still allow that, so not every seed fails.
     const tooSmallCore = raftWithOverrides(() => ({ core: () => ['a', 'b'] }))
 
     const broken = seeds(20)

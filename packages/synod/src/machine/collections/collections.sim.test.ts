@@ -21,24 +21,27 @@ function keyNumber(i: number): TableKey {
 }
 
 test.each([1, 2])('random commands, rollbacks and restores match a model: seed %i', (seed) => {
-  const dice = seeded(seed)
-  const below = (count: number): number => Math.floor(random(dice) * count)
+  const generator = seeded(seed)
+  const randomBelow = (count: number): number => Math.floor(random(generator) * count)
 
   const keys = Array.from({ length: 6000 }, (_, i) => keyNumber(i))
   keys.sort(compareKeys)
 
-  /** Makes many random writes to both the table and a map. With a `deletedShare` of 1, it deletes every key. */
+  /**
+   * Makes the same random writes to the table and to a map. `deletedShare` is the probability that a write is a
+   * deletion. If it is 1, the keys are taken in order, so that every key is deleted.
+   */
   function writeRandomly(rows: Rows, map: Map<TableKey, string>, deletedShare: number): void {
     for (let i = 0; i < keys.length; i++) {
-      const position = deletedShare === 1 ? i : below(keys.length)
+      const position = deletedShare === 1 ? i : randomBelow(keys.length)
       const key = present(keys[position], 'the position is in range')
       // One value in 50 is longer than a page of the table's storage.
-      const length = below(50) === 0 ? 1500 : below(150)
+      const length = randomBelow(50) === 0 ? 1500 : randomBelow(150)
       const value = `${i}\n`.padEnd(length, 'x')
       // `expect` would be too slow in this loop.
       if (rows.get(key) !== map.get(key)) throw new Error(`wrong value for ${JSON.stringify(key)}`)
 
-      if (random(dice) >= deletedShare) {
+      if (random(generator) >= deletedShare) {
         map.set(key, value)
         rows.set(key, value)
       } else if (rows.delete(key) !== map.delete(key)) {
@@ -50,7 +53,9 @@ test.each([1, 2])('random commands, rollbacks and restores match a model: seed %
   const storage = openStorage(oneTableMachine)
   let model = new Map<TableKey, string>()
 
+  // The table grows, shrinks, becomes empty, and is filled again.
   for (const deletedShare of [0, 0.3, 0, 0.9, 1, 0.1]) {
+    // A snapshot is read lazily, by `bytesOf`. Start two: one is read now, and the other after the commands.
     const unreadSnapshot = storage.snapshot()
     const textBefore = decodeUtf8(bytesOf(storage.snapshot()))
 
@@ -74,11 +79,11 @@ test.each([1, 2])('random commands, rollbacks and restores match a model: seed %
     // The commands have not affected the snapshot that was started before them.
     expect(decodeUtf8(bytesOf(unreadSnapshot))).toBe(textBefore)
 
-    // Restoring a snapshot changes neither the next snapshot nor the digest (a checksum of the state). The rounds
-    // without deletions skip the restore, so the rounds after them work on a table that writes have built.
+    // Restoring a snapshot (`install`) changes neither the next snapshot nor the digest, a checksum of the state.
+    // Rounds without deletions skip the restore, so that some rounds begin with a table that was built by writes.
     const bytes = bytesOf(storage.snapshot())
     const digest = storage.digest().step()
-    if (deletedShare > 0) install(storage, bytes, { partBytes: 1 + below(5000) })
+    if (deletedShare > 0) install(storage, bytes, { partBytes: 1 + randomBelow(5000) })
     expect(decodeUtf8(bytesOf(storage.snapshot()))).toBe(decodeUtf8(bytes))
     expect(storage.digest().step()).toEqual(digest)
   }

@@ -2,12 +2,18 @@ import { Malformed, present, type Reader, type Writer } from '../../core/index.t
 import { readDigest, writeDigest } from './fields.ts'
 import type { Digest } from './operations.ts'
 
-// Writes and reads the fields of a digest in the _plain_ encoding of log operations, which is used from cluster
-// level 2 on. plain-encoding.ts writes the operation's kind before them.
+// A _digest_ is a member's checksum of its state, which it puts into the log so that the members can compare theirs.
+//
+// This file writes and reads a digest in the _plain_ encoding, the newer format for log operations. A cluster uses it
+// from cluster level 2 on, when all members can read it. plain-encoding.ts writes the operation's kind first.
 
 /**
- * A digest is a member's checksum of its state. `writeDigest` writes the fields that the earlier encoding has too, and
- * this function appends the `details`: further checksums (`content` and `extra`), and two flags.
+ * Writes the fields that the earlier encoding has too (`writeDigest`), and then the `details`:
+ *
+ * - `content`: a checksum that does not depend on the format of snapshots.
+ * - `extra`: checksums of the parts of the state that the main checksum omits.
+ * - `isCopy`: the state came from a peer's snapshot, and has not been confirmed since.
+ * - `isDisputed`: an earlier comparison found different states, and no majority has decided between them.
  */
 export function writeDetailedDigest(out: Writer, digest: Digest): void {
   const { content, extra, isCopy, isDisputed } = present(digest.details, 'a digest has details at this level')

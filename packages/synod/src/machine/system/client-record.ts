@@ -1,8 +1,12 @@
 /**
  * What the replicated state remembers of one client of `connect()`, so that a retried call is not applied again.
  *
+ * Two kinds of numbers appear here. A client counts its own calls with _sequence numbers_. The cluster counts the
+ * commands of all clients with _command numbers_.
+ *
  * A record is stored as one text, with tabs between its fields: the `id`, the `floor`, `lowest`, and then the sequence
- * number and the outcome of each call. With → for a tab, `c1→0→3→3→"ok"→4→17` has the outcomes of calls 3 and 4.
+ * number and the outcome of each call. With → for a tab, `c1→0→3→3→"ok"→4→17` is the client c1, with
+ * `floor` 0 and `lowest` 3. Its call 3 returned "ok", and its call 4 returned 17.
  *
  * @module
  */
@@ -11,11 +15,11 @@ import { Malformed } from '../../core/index.ts'
 export interface ClientRecord {
   readonly id: string
   /**
-   * The record knows of all the client's commands after this number. Earlier ones may have been in a record that was
-   * evicted.
+   * A command number. The record has seen all of the client's commands after it. Only a limited number of records are
+   * kept, so earlier commands may have been in a previous record of this client, which was evicted.
    */
   readonly floor: number
-  /** The cluster's number for this client's latest command, or 0 before the first. It is not in the stored text. */
+  /** The command number of this client's latest command, or 0 before the first. It is not in the stored text. */
   latest: number
   /** The client no longer waits for any call with a lower sequence number. */
   lowest: number
@@ -43,8 +47,8 @@ export function textOf(record: ClientRecord): string {
 }
 
 /**
- * Reads a result of `textOf`. The outcomes are returned separately, so that the caller can count their length as it
- * adds them to the record. Throws `Malformed`.
+ * Reads a result of `textOf`, or throws `Malformed`. The returned record has no outcomes yet. The caller adds them
+ * itself, because it counts them toward a limit on the total length of all outcomes.
  */
 export function parseRecord(text: string): { record: ClientRecord; outcomes: [sequence: number, outcome: string][] } {
   const [id = '', floor, lowest, ...rest] = text.split('\t')

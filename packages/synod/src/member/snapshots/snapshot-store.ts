@@ -29,6 +29,9 @@ export const pauseAfterFailure: Milliseconds = 10_000
 /**
  * The snapshots on this member's disk: adds finished files, loads them, and deletes those that nobody needs.
  *
+ * A _whole_ snapshot is one file with the entire state. An _incremental_ one has only the changes since an earlier
+ * snapshot, its base, and needs the base's files too. `machine.increments` is set if the machine can write those.
+ *
  * Some state machines, such as SQLite's, keep their state in files of their own, and then `machine.stored` is set. For
  * such a machine, taking a snapshot only means syncing its files. A snapshot file is written only if a peer needs a
  * copy.
@@ -95,14 +98,17 @@ export class SnapshotStore {
       return
     }
 
-    // If no complete set of files is known, try the name of a whole one, so that the disk reports what is wrong.
+    // If one of the snapshot's files is missing, try to open it as a whole snapshot anyway. The disk then reports what
+    // is wrong.
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     const parts = { names, membership: snapshot.membership }
+    // `install` returns the sink through which the files' contents replace the machine's state.
     loadFiles(ports.disk, ports.checksum, parts, machine.install(snapshot.index), (outcome) => {
       if (outcome instanceof Incompatible) return this.core.halt({ code: 'incompatible', message: outcome.message })
       if (isError(outcome)) return done(outcome)
 
-      // The loaded state becomes the base for the next incremental snapshot.
+      // The loaded state becomes the base for the next incremental snapshot. `version` is the machine's own number for
+      // that state, such as the store's revision. `bytes` and `files` are the total size and the number of its files.
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
       done(position)
@@ -132,9 +138,11 @@ export class SnapshotStore {
    * journal has durably recorded `newest`, or else a restart could still need those files.
    */
   clear(newest: SnapshotId): void {
-    const served = this.served.supersede(newest.index, this.core.ports.clock.now())
+    // `supersede` forgets the snapshots that no peer needs any more, and returns the file names of the rest.
+    const neededByPeers = this.served.supersede(newest.index, this.core.ports.clock.now())
+    // `superseded` never lists the files of the next incremental snapshot's base (`saved.position`).
     for (const name of this.files.superseded(newest, this.saved.position)) {
-      if (!served.has(name)) this.remove(name)
+      if (!neededByPeers.has(name)) this.remove(name)
     }
   }
 

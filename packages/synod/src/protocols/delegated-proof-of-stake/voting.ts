@@ -11,8 +11,12 @@ import { entryOf, type Node } from './node.ts'
 // gaps. A switch to another branch can take a vote out of the chain again. So every node keeps each vote "pending"
 // until an irreversible block contains it, and sends it to its peers whenever its chain lacks it.
 //
-// For each holder, a node's `state.pendingChoices` has the pending votes, and `state.choices` has the highest-numbered
-// vote that the node has seen. A branch has a field `choices` too, with each holder's last vote in that branch.
+// Three records keep track of each holder's votes:
+//
+// - `state.pendingChoices` has its pending votes.
+// - `state.choices` has the highest-numbered vote that this node has seen.
+// - A branch's `choices` has its last vote in that branch. `entryOf(node, block)` returns the branch that ends at a
+//   block, such as the `head`, which is the newest block of the node's chain.
 
 /** The number of votes by which a holder may be ahead of the chain. It bounds the memory that one holder can use. */
 const choicesAheadMax = 100
@@ -73,6 +77,7 @@ function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
   const { holder, sequence } = choice
 
   const hasStake = (options.genesis.stakes[holder] ?? 0) > 0
+  // `isPossible` checks that the vote has valid names, and no more of them than there are seats (`options.producers`).
   if (!hasStake || !isPossible(choice, options.producers)) return false
 
   const lastInChain = lastSequenceIn(entryOf(node, chain.head), holder)

@@ -12,8 +12,10 @@ import { nullRequest } from './statements.ts'
 export function restoredHead(snapshot: SnapshotId): Durable {
   const { index: sequence, membership } = snapshot
 
-  // An empty cluster begins at a checkpoint that has no votes and a digest of all zeros (`nullRequest`). A restored
-  // cluster begins at the same kind of checkpoint, but at the snapshot's sequence number.
+  // A checkpoint is a log position, which PBFT calls a sequence number, with a digest. It normally becomes _stable_
+  // through the votes of a quorum. The checkpoint at which an empty cluster begins is an exception: it has no votes,
+  // and a digest of all zeros (`nullRequest`). A restored cluster begins at such a checkpoint too, at the snapshot's
+  // index.
   const beginning: StableCheckpoint = { sequence, digest: nullRequest, votes: [] }
   const state = {
     ...initialState(membership.voters),

@@ -15,6 +15,7 @@ export function restoreRecord(node: Validator, record: Durable): void {
     case 'block':
       restoreBlock(node, record.block)
       return
+    // This node has reported the block as decided.
     case 'decided':
       state.decided.push(record.id)
       return
@@ -22,10 +23,11 @@ export function restoreRecord(node: Validator, record: Durable): void {
     case 'signed':
       restoreSigned(node, record.vote)
       return
+    // This node has produced a block in this time slot, and must not produce another.
     case 'produced':
       recordProduced(node, record.slot)
       return
-    // The operator has supplied a checkpoint.
+    // The operator has supplied a checkpoint, a block that this node treats as final.
     case 'trusted':
       state.finalized = record.checkpoint
       return
@@ -41,10 +43,12 @@ function restoreBlock(node: Validator, block: Block): void {
   // it again when it arrives a second time.
   if (chain.tree.has(block.id)) return
 
-  // The signatures were verified before the block was stored, so only the state of its branch is computed.
+  // The signatures were verified before the block was stored. So this only computes the state of the branch after the
+  // block, from the state after its parent.
   chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
   // `open` lists the blocks that are not final yet. If this one turns out to be final, it is taken out at startup.
   state.open.push(block.id)
+  // The block also shows that its producer believed its slot to have begun.
   noteBlockTime(node, block)
   for (const included of block.votes) recordVote(node, included)
 }

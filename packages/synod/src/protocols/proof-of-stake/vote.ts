@@ -11,8 +11,11 @@ import {
 import { Writer, type NodeId, type Reader, type Signs } from '../../core/index.ts'
 
 /**
- * A validator's vote (attestation) in an epoch. It links two checkpoints, which are blocks at which epochs begin: an
- * earlier `source` and the current epoch's `target`. That link counts toward finality, and `head` toward fork choice.
+ * A validator's vote (attestation). Time is divided into epochs, and a _checkpoint_ is an `epoch` together with the ID
+ * of the block at which it begins (`root`).
+ *
+ * A vote is a `Link` from an earlier checkpoint, `source`, to the current epoch's, `target`. The links of all
+ * validators decide which blocks become final. Their `head` fields decide which branch the nodes follow.
  */
 export interface Vote extends Link {
   readonly validator: NodeId
@@ -65,7 +68,7 @@ export function isSameVote(first: Vote, second: Vote): boolean {
   return isSameLink && first.head === second.head && first.validator === second.validator
 }
 
-/** The minimum encoded size: two checkpoints, the head, and the length prefixes of the validator and signature. */
+/** The minimum encoded size: two checkpoints (40 bytes each), the head (32), and two length prefixes (4 each). */
 export const leastVoteBytes = 120
 
 export function writeVote({ validator, source, target, head, signature }: Vote, out: Writer): void {

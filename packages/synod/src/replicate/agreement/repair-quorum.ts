@@ -6,7 +6,8 @@ import { askForIntroduction } from '../../runtime/index.ts'
 import type { StoppedMember } from '../backup/stopped-member.ts'
 import { nameIn } from '../names.ts'
 
-// The check that `repairFromPeers` makes before it changes anything in the member's directory.
+// `repairFromPeers` has a stopped member get its state from the other members again. This is the check that it makes
+// before it changes anything in the member's directory. `nameIn` extracts a member's name from its ID.
 
 const responseTimeoutMs = 5000
 
@@ -39,8 +40,8 @@ export async function checkQuorum(
   const voters = mostRecent?.membership.voters.map(nameIn) ?? []
   const runningVoters = running.filter(({ name }) => voters.includes(name))
 
-  // With up to f Byzantine voters, a quorum is more than (voters + f) / 2. `witnesses` returns f + 1. For the other
-  // engines f is 0, which gives a plain majority.
+  // If up to f voters may be Byzantine, a quorum is more than (voters + f) / 2. `witnesses` is the number of voters
+  // that must include an honest one, which is f + 1. Except under PBFT, f is 0, which gives a plain majority.
   const faultyMax = faultModels[protocol].witnesses(voters.length) - 1
   if (2 * runningVoters.length > voters.length + faultyMax) return
 

@@ -30,10 +30,14 @@ export interface HostDirectory {
  * The peer claims an ID, but a certificate cannot contain one, because a member that is added later gets its ID from
  * the cluster. So the ID is looked up in the membership, and the result is compared with the certificate:
  *
- * - Normally the certificate contains a member's name, which must be the name of that ID (`nameProblem`).
- * - With `identifiesByHost`, it may contain only hosts, one of which must be the host of that ID (`hostProblem`).
+ * | The certificate has | The ID's name is | Check                   | The certificate must              |
+ * |---------------------|------------------|-------------------------|-----------------------------------|
+ * | a member's name     | known            | `nameProblem`           | have that name                    |
+ * | a member's name     | not known yet    | `namelessMemberProblem` | fit whatever is known of the ID   |
+ * | only hosts          | either           | `hostProblem`           | be valid for the host of that ID  |
  *
- * Before either check, `certificateProblem` makes sure that the certificate could belong to a member at all.
+ * Before these checks, `certificateProblem` makes sure that the certificate could belong to a member at all. It refuses
+ * one with only hosts, such as etcd's, unless the setting `identifiesByHost` is on.
  *
  * Each function named `…Problem` returns the reason to refuse the peer, or undefined to accept it.
  */
@@ -102,11 +106,13 @@ export class Authentication {
     const { id } = claim
     const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
 
-    // If the addition is unknown here, there is only the peer's claim. It must at least agree with the certificate.
+    // If the addition is unknown here, there is only the peer's claim. Its host and its name must at least agree with
+    // the certificate. `a ?? b` returns the first problem, so the peer has to pass both checks.
     if (knownContact === undefined)
       return contactHostProblem(certificate, id, claim.contact) ?? claimedNameProblem(certificate, claim)
 
-    // Otherwise the host is known. Another member on the same host would pass that check too, hence the second one.
+    // Otherwise the membership has the member's host, and the certificate must be valid for it. That would also be true
+    // of another member's certificate on the same host, so the second check rules those out.
     return contactHostProblem(certificate, id, knownContact) ?? this.otherMemberProblem(certificate, id, contacts)
   }
 

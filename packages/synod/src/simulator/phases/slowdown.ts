@@ -24,7 +24,7 @@ export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
 /** What the slowdown needs from its run. */
 export interface SlowdownContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
-  /** The system under test. */
+  /** The system under test. `waitsFor(id)` describes what a member is waiting for, for error messages. */
   readonly subjectRun: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
   /** How slow the disks become, and whether the leader then crashes. */
   readonly slowdown: Slowdown
@@ -50,10 +50,11 @@ const syncsPerWriteMax = 25
  */
 export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownContext<Simulated>): void {
   const { subjectRun, patience } = context
-  // Members that were cut off or down reconnect first.
+  // First, let some time pass unconditionally, so that members that were cut off or down can reconnect.
   context.advance(patience / 4, () => false)
 
-  // A `Service` is the cluster as its clients see it at one moment, so get a new one after each event.
+  // Then wait until the cluster has settled. A `Service` is the cluster as its clients see it at one moment, so
+  // `isReady` gets a new one after each event, and leaves the last one in `service`.
   let service: Service | undefined
   const isReady = (): boolean => {
     service = subjectRun.service?.()
@@ -137,6 +138,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
     vary()
   }
 
+  /** Acts as one client of this member: it writes, waits for the outcome, pauses briefly, and writes again. */
   private keepWriting(id: NodeId): void {
     const { world, pace } = this.context
     if (this.isOver || !this.members.includes(id)) return
@@ -145,8 +147,8 @@ class SlowCluster<Simulated extends SimulatedNode> {
       if (isAcknowledged) this.acknowledged.set(id, (this.acknowledged.get(id) ?? 0) + 1)
       world.schedule.after(pace / 4, () => this.keepWriting(id))
     }
-    // A plan limits how many bytes may be in replication at once, and only one large write per sync would fit. Large
-    // writes would therefore test that limit instead of the slow disks.
+    // The run's settings limit how many bytes may be in replication at once, and only one large write per sync would
+    // fit. Large writes would therefore test that limit instead of the slow disks.
     const isSmall = true
     world.act(id, () => this.service.write(id, done, isSmall))
   }

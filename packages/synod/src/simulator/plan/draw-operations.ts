@@ -5,7 +5,10 @@ import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 
 // Generates the clients' operations in a simulator's plan. `subject` is the system under test, whose `pace` is its time
-// scale in milliseconds. `draws.for(purpose)` returns a separate random stream for each purpose.
+// scale in milliseconds, which is about one timeout.
+//
+// `draws.for(purpose)` returns a separate random stream for each purpose. The prefix "swarm" refers to swarm testing,
+// in which each run has its own mix of operations and faults. `between` draws a number, and `within` an integer.
 
 /**
  * For a protocol that decides once: delays all operations, so that the first comes either during a fault or just before
@@ -23,6 +26,7 @@ export function delayUntilAFault(
   if (first === undefined || early.length === 0) return operations
 
   const fault = pick(stream, early)
+  // A fault begins `at` a time, and some last `for` a while. "Just before" is within a 25th of the time scale.
   const isDuringFault = 'for' in fault && chance(stream, 0.5)
   const offset = isDuringFault ? between(stream, 0, fault.for) : -between(stream, 0, pace / 25)
   const delay = Math.max(0, Math.round(fault.at + offset) - first.at)
@@ -41,6 +45,7 @@ export function drawOperations<Simulated extends SimulatedNode, Node>(
 ): ClientOperation[] {
   const stream = draws.for('swarm: load')
   const clients = within(stream, 1, 6)
+  // By default, all clients together make between 0.5 and 20 operations per `pace`.
   const perSecond = load ?? between(stream, 0.5, 20) * (1000 / subject.pace)
   const meanInterval = (1000 * clients) / perSecond
 

@@ -2,10 +2,15 @@ import { expect, test } from 'vitest'
 import { KeyTable } from './key-table.ts'
 import { Page } from './revision-page.ts'
 
-// Goal: a page of the revision log stores numbers above 32 bits exactly, although it starts with 32-bit columns. These
-// numbers are revisions and places (positions in the log). Each change links to two earlier changes of its key: `older`
-// is the previous one, and `jump` skips further back. `page.supersede(place, revision)` records that a newer change
-// replaced the one at `place`. A compaction at that revision or later makes it obsolete.
+// Goal: a page of the revision log stores numbers above 32 bits exactly, although it starts with 32-bit columns.
+//
+// The log has one row for each change of a key. These numbers in a row can get that large:
+//
+// - The change's revision.
+// - Two links to earlier changes of the same key: `older` is the previous one, and `jump` skips further back. A link is
+//   a _place_, which is a position in the log.
+// - The revision of the change that replaces it, which `page.supersede(place, revision)` records. A compaction at that
+//   revision or later makes the row _obsolete_. `reclaim` then frees it, and `shrink` closes the gap.
 
 /** The key "k". */
 const bytes = Uint8Array.of(107)
@@ -26,7 +31,7 @@ function pageWith(first: number): { page: Page; append: (modRevision: number, ol
 }
 
 test('a page keeps revisions and places on both sides of 2³², also when it grows and shrinks', () => {
-  // Of the 40 changes, number 10 is the first whose place needs more than 32 bits, and number 20 the first whose
+  // Of the changes 0 to 39, number 10 is the first whose place needs more than 32 bits, and number 20 the first whose
   // revision does. Each change links to the one before it (`older`), and to the one before that (`jump`).
   const first = 2 ** 32 - 10
   const { page, append } = pageWith(first)
@@ -50,10 +55,10 @@ test('a page keeps revisions and places on both sides of 2³², also when it gro
   for (let i = 0; i < 40; i++) append(firstRevision + i, first + i - 1)
   for (let i = 0; i < 40; i++) expect(read(i)).toEqual(expected(i))
 
-  // Make the changes 1 to 34 obsolete, and reclaim them. Six changes remain.
+  // Make the changes 1 to 34 obsolete, and reclaim them. Six remain: 0, and 35 to 39.
   const compacted = largeRevision + 100
   for (let i = 1; i < 35; i++) page.supersede(first + i, compacted)
-  // `wholeAfter` and `keptFrom` would spare obsolete changes after those revisions, but there are none that late.
+  // `reclaim` spares changes after `wholeAfter`, and deletions after `keptFrom`. Both are set too high to spare any.
   const keepNothingObsolete = { compacted, wholeAfter: compacted, keptFrom: Infinity }
   page.reclaim(keepNothingObsolete, () => undefined)
   page.shrink()

@@ -10,10 +10,14 @@ import { bytes, put, remove, txn } from '../../../test/fixtures/store/text-reque
 // A member deletes only a limited number of keys per event loop tick, so a large deletion takes several steps. These
 // tests check that clients cannot observe the steps. A `RecordingMember` applies commands to a store, and records their
 // results and the events of a watch on all keys.
+//
+// The keys are numbers written as text, and sort as text. `remove(key, end)` deletes a range without its end, so
+// `remove('1', '2')` deletes the keys '10' to '19'. With an empty `end`, it deletes the one key.
 
 /** Makes a range extend from its key to the end of the store. */
 const onwards = { rangeEnd: bytes('\0') }
 
+// Generators of random input. The keys are '10' to '40'.
 const aKey = fc.integer({ min: 10, max: 40 }).map(String)
 const aDeletion = fc
   .tuple(aKey, fc.oneof(aKey, fc.constant('')), fc.boolean())
@@ -64,7 +68,7 @@ test('a deletion in steps has one revision, and the same results and events as a
   )
 })
 
-/** A comparison that holds if the key, or each key of the range, exists. */
+/** The comparison "version > 0", which holds if the key, or each key of the range, exists. A missing operand is 0. */
 function exists(key: string, end = ''): TxnRequest['compare'][number] {
   return {
     result: compareResults.greater,
@@ -84,7 +88,8 @@ test('reads between the steps of a deletion still see all keys', () => {
   const { revision } = store
 
   const allKeys = rangeOf(bytes('\0'), onwards)
-  // These reads use the newest revision (0), the one before the deletions, an older one and a later one.
+  // Every kind of read: a range, a range with a limit, a count, one key, and read-only transactions with comparisons.
+  // They ask for the newest revision (0), the one before the deletions, an older one and a later one.
   const readAll = (): unknown[] =>
     [0, revision, revision - 5, revision + 1].flatMap((asked) => [
       store.range({ ...allKeys, revision: asked }),
@@ -94,7 +99,8 @@ test('reads between the steps of a deletion still see all keys', () => {
       store.read({ ...txn([{ ...allKeys, revision: asked }]), compare: [exists('10'), exists('1', '2')] }),
       store.read({ ...txn([]), compare: [exists('0')] }),
     ])
-  // Each of these deletes ten keys. The first also adds the key '0', which alone remains in the end.
+  // These delete '10' to '19', '20' to '29', and the lease's remaining ten keys. The first also adds the key '0', which
+  // must stay invisible until its transaction is complete. It alone remains in the end.
   const deletions: Operation[] = [
     txn([put('0', 'v'), remove('1', '2')]),
     remove('2', '3'),

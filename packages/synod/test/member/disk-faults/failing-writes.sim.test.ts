@@ -33,7 +33,7 @@ describe('disk faults', () => {
     cluster.startAll()
     cluster.puts(1, 20)
 
-    // No disk can grow any more. Write until the prepared segments are used up.
+    // No disk can grow any more. The journal allocates its files in advance, so write until those are full.
     const used = (id: string): number =>
       [...cluster.node(id).disk.files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0)
     for (const id of cluster.members) cluster.node(id).disk.faults.capacity = used(id)
@@ -66,6 +66,7 @@ describe('disk faults', () => {
     cluster.node(leader).disk.faults.syncTime = 5_000
     cluster.startPut(leader, 1)
 
+    // Another member leads long before the sync ends. The first write is not lost, so the next one gets position 2.
     expect(cluster.run(2_000, () => cluster.leader() !== undefined && cluster.leader() !== leader)).toBe(true)
     expect(cluster.put(cluster.leader() ?? 'a', 2)).toBe(2)
     cluster.run(1_000)

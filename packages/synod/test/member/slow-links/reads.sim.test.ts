@@ -25,8 +25,9 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     expect(Math.min(...latencies)).toBeGreaterThanOrEqual(regionalLink.roundTrip)
   })
 
-  // Before a read, a quorum must confirm the leader. In a cluster of three, a follower's request is itself enough for
-  // that, so its read takes one round trip. Where the request does not count, the leader needs a second round trip.
+  // Before a read, a quorum must confirm that the leader still leads. A follower's request (`confirmingRead`) counts as
+  // that follower's confirmation. In a cluster of three, the two are a quorum, so the read takes one round trip. If the
+  // request is not enough or does not count, the leader must ask the others, which takes a second round trip.
   test('a read at a follower confirms the leader only if the two are a quorum', () => {
     const { timeReads } = startLedByA(engine, { links: regionalLink, size: 5 })
 
@@ -38,11 +39,13 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     const { cluster, timeReads, messageTypeOf } = startLedByA(engine, { links: regionalLink })
     const { status, core } = cluster.present('b')
 
+    // A member under repair may have forgotten a vote for a later leader, so its request must not count.
     vi.spyOn(status, 'repairing', 'get').mockReturnValue(true)
     const [latency] = timeReads(['b'])
     expect(latency).toBeGreaterThan(2 * regionalLink.roundTrip)
 
-    // b sends the request by hand, as if it were in a later term than the leader. The leader must refuse it.
+    // Now send b's request by hand, as if b were in a later term than the leader. The leader must refuse it with the
+    // message `unreadable`.
     const types: string[] = []
     cluster.onFrame = (_from, _to, frame) => {
       types.push(messageTypeOf(frame))

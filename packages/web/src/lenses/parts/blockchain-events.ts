@@ -5,8 +5,12 @@ import { phrase, type Phrase } from '../../recording/phrase.ts'
 import { paymentText, shownBlock, type ChainLook, type ShownBlock } from './blockchain.ts'
 
 // The sentences about new blocks and switches of branch, for the playground's three blockchains. They compare two
-// successive visible states (looks) of a member. A look's `blocks` and `entries()` both hold the newest blocks of the
-// member's chain, oldest first, and the last of them is called its tip.
+// successive _looks_ of a member. A look is the member's visible state at one moment:
+//
+// - `blocks` has the newest blocks of its chain, oldest first, in the short form that the page shows. The last is the
+//   _tip_. A block's `key` identifies it.
+// - `entries()` has the same blocks with their full contents, and `find(id)` looks up an older one.
+// - `rivals` has recent blocks that the member knows, but that are not in its chain.
 
 /** The blocks that the member has removed from its chain since the earlier look, oldest first. */
 export function lostBlocks(now: ChainLook, before: ChainLook): readonly ShownBlock[] {
@@ -31,7 +35,8 @@ function parentOf({ block: { parent } }: TreeEntry<ChainBlock>, look: ChainLook)
 
 /**
  * Reports that a member has switched to another branch, and has `lost` blocks that way. Returns no event if it has lost
- * none. `branch` describes the new branch, as in "a chain with more work", and `why` explains the protocol's rule.
+ * none. `branch` describes the new branch, as in "a chain with more work", and `why` explains the protocol's rule. A
+ * `Phrase` is text in which the names of members, written as `${[id]}`, are highlighted.
  */
 export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string, why: Phrase): readonly Event[] {
   if (lost.length === 0) return []
@@ -46,7 +51,7 @@ export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string
 
 /**
  * If the member has just produced its tip, describes that block: `block 3: a pays b 10`. Otherwise undefined. Each
- * block is described only once in a run, because `past.isNew` remembers the names that it is given.
+ * block is described only once in a run: `past.isNew(text)` is true only the first time that it gets that text.
  */
 export function newTip(id: NodeId, { blocks }: ChainLook, before: ChainLook, past: Past): string | undefined {
   const tip = blocks.at(-1)

@@ -11,10 +11,13 @@ export function hasFault<Simulated extends SimulatedNode>(
 ): boolean {
   const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
   const { capacity, syncTime, noDescriptors } = disk.faults
-  // `turnTime` is the time that each event takes, which is 0 unless a fault slows the machine down.
+
+  // The machine is down, paused (`stalled`) or slow. `turnTime` is the time that each event takes, which is normally 0.
   if (!world.isUp(id) || stalled || turnTime > 0) return true
+  // The disk hangs, or the process has run out of file descriptors.
   if (diskStalledUntil > world.now || noDescriptors === true) return true
 
+  // These two are set only while a fault limits the disk's size, or changes the duration of its syncs.
   const hasDiskFault = capacity !== undefined || syncTime !== undefined
   return hasDiskFault || peers.some((peer) => links.get(peer)?.isImpaired === true)
 }

@@ -23,13 +23,15 @@ export function forgeRequest({ env, options }: Attacker, requestNumber: number, 
 }
 
 /**
- * The `withhold` attack, which tries to make a backup blame the primary for a request that the primary never got.
- * Sometimes returns a forged request that only `to` gets, and otherwise none.
+ * The `withhold` attack. A backup (a replica that is not the primary) blames the primary if a request that it knows of
+ * is not executed in time. The attack tries to provoke that with requests that the primary never got.
  *
- * Suppose that the attacker's request 4 was the last to be executed. The primary then gets a request 5, so that it
- * always has a request of this member to work on. A backup gets a request with any number from 5 to 14. If that is 5,
- * the backup and the primary have different requests with one number. A later number may replace the request that the
- * backup is waiting for.
+ * Returns either a forged request that only `to` gets, or nothing. Suppose that the attacker's request 4 was the last
+ * to be executed:
+ *
+ * - The primary gets a request 5, so that it always has a request of this member to work on.
+ * - A backup gets a number from 5 to 14. With 5, it has another request than the primary under the same number. With a
+ *   higher number, the new request may replace the one that the backup is waiting for.
  */
 export function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
   // `env.choose(n)` draws a random integer below n, so it is 0 one time in n.
@@ -38,11 +40,12 @@ export function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status)
   const sendsOnceIn = isPrimary ? 2 : 8
   if (env.choose(sendsOnceIn) > 0) return []
 
+  // `lastExecuted` is the number of the attacker's last executed request. If that was a real one, this gives 0.
   const lastForged = Math.max(0, lastExecuted - forgedNumberOffset)
   const requestNumber = lastForged + 1 + (isPrimary ? 0 : env.choose(10))
 
-  // The content is the receiver's name, so it differs for each receiver. Some requests are padded, because a backup
-  // with a busy link delays forwarding a large request to the primary.
+  // The content is the receiver's name, so it differs for each receiver. A backup forwards a request to the primary,
+  // but delays a large one while its link is busy. To reach that case, some requests are padded beyond the small size.
   const isLarge = !isPrimary && env.choose(8) === 0
   const request = forgeRequest(attacker, requestNumber, isLarge ? to.padEnd(smallResponseBytes) : to)
 

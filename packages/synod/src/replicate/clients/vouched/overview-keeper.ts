@@ -7,7 +7,14 @@ import { PendingCall } from './pending-call.ts'
 interface KeeperParts {
   /** The connections to the members, which follow the voters of each new overview. */
   readonly panel: Pick<Panel, 'adopt'>
-  /** The lanes send the client's calls in batches. A batch is _late_ if it takes too long. */
+  /**
+   * The two lanes send the client's commands and queries in batches. `hasUnsent` says that calls are waiting to be
+   * sent. The other fields are the last times at which something happened:
+   *
+   * - `agreedAt`: the members agreed on a call's outcome.
+   * - `missedAt`: the members reported that they do not know an outcome.
+   * - `lateAt`: a batch took too long.
+   */
   readonly commandLane: Pick<Lane, 'hasUnsent' | 'agreedAt' | 'missedAt' | 'lateAt'>
   readonly queryLane: Pick<Lane, 'lateAt'>
   /** The timeout of a call, in milliseconds. */
@@ -59,6 +66,7 @@ export class OverviewKeeper {
     }
 
     const until = performance.now() + this.parts.timeout
+    // The last two arguments receive the result and the failure. Both go to `finish`.
     return new PendingCall(overviewQuery, until, (overview) => finish(overview as Overview), finish)
   }
 
@@ -79,8 +87,9 @@ export class OverviewKeeper {
     const interval = hasHadLateBatch ? overviewWhileLateMs : overviewEveryMs
     const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= interval
 
-    const isNeeded = commandLane.hasUnsent && !this.maySign(now)
-    if (this.refreshCall !== undefined || !(isOld || isNeeded)) return
+    const blocksCommands = commandLane.hasUnsent && !this.maySign(now)
+    // Only one refresh runs at a time, and only if one of these two reasons holds.
+    if (this.refreshCall !== undefined || !(isOld || blocksCommands)) return
 
     this.refreshBeganAt = now
     this.refreshCall = this.query((overview) => {
@@ -93,12 +102,11 @@ export class OverviewKeeper {
   }
 
   /**
-   * Whether another batch of commands may be signed with the current overview. The members may have forgotten this
-   * client, so both of these must hold:
+   * Whether another batch of commands may be signed with the current overview. It may not if the members could have
+   * forgotten this client since that overview, which is so in two cases:
    *
-   * - The overview is newer than the members' last report that they do not know a command's outcome (`missedAt`).
-   * - Within `forgottenAfterMs`, an overview has arrived, or the members have agreed on a command's outcome
-   *   (`agreedAt`).
+   * - Since the overview arrived, they have reported that they do not know a command's outcome.
+   * - For `forgottenAfterMs`, there has been neither a new overview nor an agreed outcome.
    */
   maySign(now: number): boolean {
     const { agreedAt, missedAt } = this.parts.commandLane

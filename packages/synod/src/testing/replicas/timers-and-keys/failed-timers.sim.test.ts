@@ -18,6 +18,9 @@ import { simulateReplicas } from '../simulate-replicas.ts'
 // The machine is a diary, which counts how often each name was written. `plan` schedules a command for a name. The
 // command `fragile` fails until "fixed" has been written, and the command `old` exists only in some versions.
 // `replicas.replica()` is a random member, `heal()` ends the faults, and `deploy` restarts a member with other code.
+//
+// Faults can make any call fail. `retryUntilOutcome` repeats a call until it gets through, and an idempotency `key`
+// keeps it from being applied twice. `eventually(replicas, read, expected)` reads until it gets the expected value.
 
 /** Version 2, which has dropped the command `old`. */
 const withoutOld = collections(diary, { version: 2, previous: diaryV1, commands: commonCommands })
@@ -29,6 +32,8 @@ test.each(settingsWithTimers)(
   async ({ engine }) => {
     await simulateReplicas({ machine: diaryV1, engine, seeds: 2 }, async (replicas) => {
       const failures = async () => (await replicas.replica().failedTimers()).map(({ name }) => name).toSorted()
+
+      // Four timers, named p to s, all fail.
       for (const name of 'pqrs') {
         const plan = { name, command: 'fragile', delay: replicas.choose(500) }
         await retryUntilOutcome(replicas, async () => replicas.replica().commands.plan(plan, { key: name }))
@@ -45,6 +50,7 @@ test.each(settingsWithTimers)(
       const retry = async () => retryUntilOutcome(replicas, async () => replicas.replica().retryTimers(['p', 'q', 'r']))
       await Promise.all([retry(), retry()])
 
+      // Only p and r have run, and each only once.
       await eventually(replicas, async () => replicas.replica().read(entriesOf), { fixed: 1, p: 1, r: 1 })
       await replicas.heal()
       for (const member of replicas.members)
@@ -66,19 +72,20 @@ test.each([false, true])(
           replicas.replica().propose(['plan', { name, command, delay }], { key: name }),
         )
 
-      // Two timers are due in an hour. The upgrade removes the first one's command.
+      // The cluster starts with version 1, and two timers are due in an hour. The upgrade to `withoutOld` removes the
+      // first one's command, so that timer is listed as `waiting`.
       await plan('first', 'old', hour)
       await plan('later', 'write', hour + 1)
 
       await replicas.upgrade()
       await eventually(replicas, states, ['first waiting'])
 
-      // When the hour has passed, the waiting timer does not hold up the later one.
+      // Move all clocks well past that hour. The waiting timer does not hold up the later one.
       for (const member of replicas.members) replicas.skewClock(member, hour + 400_000)
       await eventually(replicas, entries, { later: 1 })
 
-      // Only the leader gets the command back, which must not be enough. Its restart costs it the leadership, so a run
-      // without faults hands that back.
+      // Only the leader gets the command back. It must not fire the timer, because the others could not run it. The
+      // deployment restarts the leader, so in the run without faults, the test makes it the leader again.
       const leader = replicas.members.find((member) => replicas.replica(member).leads) ?? 'a'
       const others = replicas.members.filter((member) => member !== leader)
       replicas.deploy(leader, withOldAgain)
