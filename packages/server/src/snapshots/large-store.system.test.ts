@@ -27,7 +27,8 @@ describe('a large store', () => {
     const reader = store.log.read(/* through */ store.revision)
     store.apply({ type: 'compact', revision: store.revision, physical: false })
 
-    // Count how many changes each step examines. The callback of `snapshotFileOf` runs before each step.
+    // Count how many changes each step examines. The store keeps its changes in pages, whose method `obsolete` is asked
+    // about each one, so spy on their prototype. The callback of `snapshotFileOf` runs before each step.
     const pages: { obsolete: () => boolean } = Object.getPrototypeOf(reader.page)
     const obsoleteChecks = vi.spyOn(pages, 'obsolete')
     let mostPerStep = 0
@@ -37,6 +38,7 @@ describe('a large store', () => {
     })
     obsoleteChecks.mockRestore()
 
+    // A step examines about 16,384 changes. If obsolete ones did not count, a single step would examine all 50,000.
     expect(mostPerStep).toBeGreaterThan(0)
     expect(mostPerStep).toBeLessThan(20_000)
     expect(hashOf((await restoreFrom(file)).machine.store)).toBe(hashOf(store))
@@ -45,19 +47,21 @@ describe('a large store', () => {
   test('is saved in steps, however many leases it has', () => {
     const store = new Store()
     for (let id = 1n; id <= 20_000n; id++) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
+    // Make the snapshot use this reader, so that the test can see how far it has got.
     const reader = store.leases.read()
     vi.spyOn(store.leases, 'read').mockReturnValue(reader)
 
     const database = new StoreDatabase(store)
     database.prepare()
 
-    // One step has not read all leases.
+    // `prepare` takes one step, which reads at most 16,384 leases. So some are left.
     expect(reader.next()).toBeDefined()
     database.close()
   })
 
   test('interleaves branch pages with leaves, so that they are not held in memory until the end', () => {
-    // Each row needs a leaf page of its own.
+    // A bbolt file is a B+ tree: leaf pages hold the rows, and branch pages point to the leaves. Each of these rows is
+    // so large that it needs a leaf page of its own.
     const rows = Array.from({ length: 300 }, (_, i) => ({ key: revisionKey(i, 0), value: new Uint8Array(3000) }))
 
     const file = Buffer.from(etcdFile({ key: rows }))
@@ -71,7 +75,7 @@ describe('a large store', () => {
   test('is restored with a heap that is too small for one object per key', async () => {
     const count = 400_000
     const kv = { createRevision: 2, modRevision: 2, version: 1, value: bytes('v'), lease: 9n }
-    // All are compacted, and have an expired lease.
+    // All keys are from revision 2, at which the file is compacted. Their lease has expired: the file does not have it.
     const keys = Array.from({ length: count }, (_, i) => changeRow({ ...kv, key: bytes(`${i}`.padStart(60)) }, i))
     using folder = temporaryFolder()
     const path = join(folder.path, 'snapshot.db')

@@ -10,6 +10,7 @@ import { TestAuthority, writePair } from '../fixtures/certificates.ts'
 test('a start with a certificate that cannot be used fails at once, names the flag, and formats nothing', async () => {
   using folder = temporaryFolder()
   const authority = new TestAuthority()
+  // The certificate was valid from three days ago until yesterday. `writePair` saves it and its key as files.
   const expired = writePair(folder.path, 'expired', authority.issue({ from: -3, to: -1 }))
   writeFileSync(`${folder.path}/ca.crt`, authority.pem)
   const flags = [
@@ -40,6 +41,7 @@ test('the client commands say what is wrong with their files and their URLs', as
     /--cert .* with --key .* cannot be used: .*mismatch/,
   )
   expect(await failure(`--cacert=${folder.path}/ca.crt`, '--endpoints=http://127.0.0.1:1')).toContain('is plaintext')
+  // With a TLS flag, an endpoint without a scheme means https.
   expect(await failure(`--cacert=${folder.path}/ca.crt`, '--endpoints=127.0.0.1:1')).toContain(
     'https://127.0.0.1:1: connect ECONNREFUSED',
   )

@@ -49,6 +49,7 @@ export class Deduplicator {
   isNew({ session, sequence, lowest, key, client }: CallIdentity): boolean {
     const { sessions, system, commands } = this.host
 
+    // A table `admits` a call if it neither has an outcome for it, nor refuses it.
     if (!sessions.admits(session, sequence, lowest)) return false
     if (client !== undefined && !system.clients.admits(client, commands)) return false
     return key === undefined || system.keys.admits(key)
@@ -66,6 +67,10 @@ export class Deduplicator {
     return sessions.once(session, sequence, lowest, () => this.oncePerKeyAndClient(index, call, text, apply))
   }
 
+  /**
+   * Asks the second and third table about a call that is new to its session. With both a client and a key, the calls
+   * nest as `clients.once` → `keys.once` → `apply`, and a table that has the outcome skips the rest.
+   */
   private oncePerKeyAndClient(index: Index, call: CallIdentity, text: string, apply: () => Outcome): Outcome {
     const { host } = this
     const { key, client } = call
@@ -80,7 +85,8 @@ export class Deduplicator {
       key === undefined ? runCommand : { apply: () => keys.once(key, text, host, runCommand), conclude }
     if (client === undefined) return runOncePerKey.apply()
 
-    // A lying member could forge a call under this client's ID. The table compares digests to tell the two apart.
+    // A lying member could forge a call under this client's ID. The table tells the forged call from the real one by
+    // their digests, which are hashes of the calls.
     const digest = this.isByzantine ? callDigestOf(call, text) : undefined
     return clients.once(client, host.commands, runOncePerKey, digest)
   }

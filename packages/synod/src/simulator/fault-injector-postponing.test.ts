@@ -12,6 +12,8 @@ const segment = 'journal-0000000001'
 /** Makes a's last write a misdirected one. A later write reveals it at `revealedAt`, unless that is `Infinity`. */
 function misdirectLastWrite(world: World<SimulatedNode>, revealedAt: number): void {
   const { disk } = world.node('a')
+  // The disk sets `unwitnessed` for as long as a misdirected write is undetectable. It names the file, and says whether
+  // that has been synced since. The test sets the field by hand, because the nodes of an idle world write nothing.
   disk.unwitnessed = { name: segment, saved: false }
   if (revealedAt === Infinity) return
   world.schedule.at(revealedAt, () => {
@@ -30,6 +32,7 @@ test.each([
   injector.schedule({ type: 'crash', at: 10, for: 200, node: 'a' })
   world.run(500)
 
+  // In both cases, the node's process is running at the end.
   expect(world.node('a').member).toBe(idleProcess)
   expect(world.node('a').life).toBe(life)
 })

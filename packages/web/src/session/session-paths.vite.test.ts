@@ -5,14 +5,16 @@ import { plain } from '../recording/phrase.ts'
 import { lookAt, storyText } from '../recording/recording.ts'
 import { inSlices } from './slices.ts'
 
-// The playground can show a path that the model checker has found, either from a lesson (`#s=NAME`) or from a replay
-// file (`openArtefact`). A path's time is counted in steps. Its story is the list of sentences that describe it, and
-// `lookAt` returns a member's visible state.
+// The playground can show a path that the model checker has found, either from a lesson or from a replay file
+// (`openArtefact`). A path's time is counted in steps, and the link `#s=NAME&t=4` opens a lesson at step 4. A path's
+// story is the list of sentences that describe it, and `lookAt` returns a member's visible state.
 
 test('a Dolev-Strong path from the model checker is shown in rounds', async () => {
   const lastStep = 4
   const { record } = (await openRun(`#s=one-round-too-few&t=${lastStep}`)).player
 
+  // The Byzantine sender a signs the value 1 for d alone (`chain` lists the signers). There is no second round in which
+  // d could forward it, so b and d disagree.
   expect(record.lens.picture).toBe('rounds')
   expect(record.messages.filter(({ from, to }) => from !== to)).toMatchObject([
     { from: 'a', to: 'd', said: { round: 1, value: '1', chain: ['a'] } },
@@ -34,7 +36,7 @@ test('a model checker path opens at its end, and can be shared as a link or a fi
   expect(player.at).toBe(lastStep)
   expect(player.record.violation?.invariant).toBe('linearizable')
 
-  // A path cannot be changed, so the action does nothing.
+  // The student presses the button that crashes a. A path cannot be changed, so the saved file stays the same.
   await press({ session, player }, lastStep, 'crash', 'a')
   expect(await session.save()).toBe(file)
 
@@ -49,6 +51,7 @@ test('a model checker path opens at its end, and can be shared as a link or a fi
   ])
 })
 
+// The scheduler in the FLP lesson keeps Paxos from ever deciding, by delaying each message that would settle the value.
 test('the FLP scheduler explains which message it delays', async () => {
   const { scheduler } = (await openRun('#s=flp&t=0')).player.record
   if (scheduler === undefined) throw new Error('there is no scheduler')

@@ -27,7 +27,7 @@ test('the leader starts periodic checks, and a follower only if none has come', 
   expect(local.requests).toHaveLength(2)
 })
 
-test('the hash is of the state at the request, takes many ticks, and releases the log', async () => {
+test('a check hashes the state as of its request, in many steps, and then lets old revisions be freed', async () => {
   using folder = temporaryFolder()
   const local = await new CheckedMember(folder.path).start()
   const { store } = local.member
@@ -38,7 +38,8 @@ test('the hash is of the state at the request, takes many ticks, and releases th
   const step = vi.spyOn(StateHash.prototype, 'step')
   onTestFinished(() => step.mockRestore())
 
-  // Checks 5 and 6 are requested, and the second ends the first. The store then changes, before any hashing is done.
+  // Two checks are requested, with the arbitrary IDs 5 and 6, and the second cancels the first. Before any hashing is
+  // done, a put and a compaction replace revision 12. A hash of the current state would therefore differ.
   for (const check of [5n, 6n]) store.apply({ type: 'hashRequest', check })
   store.apply(putOf(key, key))
   store.apply({ type: 'compact', revision: store.revision, physical: false })

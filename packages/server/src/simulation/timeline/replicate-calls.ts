@@ -6,7 +6,12 @@ import type { Call } from './timeline.ts'
 
 /**
  * Records the commands and reads of `replicate()`, Synod's library for replicated state machines, in the simulation's
- * timeline. `record` wraps a method, `begin` adds a call to the timeline, and `settle` records that call's outcome.
+ * timeline, which is the list of events that a failed simulation prints. It uses these helpers:
+ *
+ * - `record` wraps a method, so that each call goes to a callback as an `Invocation`. That has the call's arguments
+ *   (`values`), and a function that runs the original method (`proceed`).
+ * - `begin` adds a call to the timeline, and `settle` adds its outcome once its promise has settled.
+ * - `sketch` copies a value, so that it can be printed later as it is now.
  */
 export function recordReplicateCalls(): void {
   recordMemberCalls()
@@ -73,6 +78,7 @@ function recordRemoteCalls(): void {
     const isWrite = intent.type === 'command'
     const method = `${isWrite ? 'commands' : 'queries'}.${intent.name}`
     const options = isWrite && intent.key !== undefined ? { key: intent.key } : undefined
+    // This does what `begin` does, but decodes the input only if the timeline is printed.
     const call = site.timeline.call(process, {
       method,
       isWrite,

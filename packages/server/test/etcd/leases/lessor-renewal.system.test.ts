@@ -1,10 +1,14 @@
 import { expect, test } from 'vitest'
 import { applyProposals, applyQuestionAndResponse, startClockedNode } from '../../fixtures/leases/clocked-node.ts'
 
-// Goal: only the leader's lessor renews a lease or reports its time, and never for an overdue lease. Method: one
+// The _lessor_ is the part of a member that counts down the leases, and proposes their expiry.
+//
+// Goal: only the leader's lessor renews a lease or reports its time, and it never renews an overdue lease. Method: one
 // member, whose lessor runs its periodic work only at `tickAt(milliseconds)`. The first tick of a test makes it take
-// charge of the leases. `renew` and `remaining` return seconds, or undefined if it cannot respond for the lease.
+// charge of the leases. Setting `now` moves the clock without a tick. `renew` and `remaining` take a lease's ID, and
+// return seconds, rounded down. They return undefined if this lessor cannot respond for the lease.
 
+// PBFT reports its view as the term. A Raft leader never has term 0, but here 0 must not be taken for "no leader".
 test("the primary of PBFT's first view, which is 0, renews and expires leases", async () => {
   const node = startClockedNode()
   node.replica.term = 0

@@ -4,6 +4,9 @@ import { benOrSubject } from './ben-or-subject.ts'
 
 // Goal: all honest participants decide the same value, despite network, clock, disk and machine faults, and a Byzantine
 // participant in the variant that tolerates one. Method: random simulator runs.
+//
+// `drawPlan` turns a seed into a plan: the nodes, inputs and faults of one run. `run.reached` names the coverage goals
+// that a run has met, which are states that the runs should exercise. The setting `liars` lists the Byzantine nodes.
 
 test('25 seeds violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
@@ -30,8 +33,9 @@ test('the liveness check excludes a Byzantine participant from the core', () => 
   }
 })
 
-// The attack `desert` leaves the honest nodes depending on one that has decided early. Here that is b, which gets no
-// input, while the other ten nodes all propose 1.
+// In the attack `desert`, the Byzantine nodes help two honest nodes, a and b, to decide early, and withhold their
+// proposals from the other honest nodes. Those can go on only if a and b still vote after their decision. Here b gets
+// no input, while the other ten nodes all propose 1. So b decides before it has voted at all, and must vote afterward.
 test('two Byzantine participants cannot stall the others by deserting them', () => {
   const plan = drawPlan(benOrSubject, 1, { nodes: 11, without: 'all', duration: 1000 })
   const settings = { benOr: { faults: 'byzantine' }, liars: ['j', 'k'], attack: 'desert' }

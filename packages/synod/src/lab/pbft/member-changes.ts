@@ -5,7 +5,10 @@ import { faultsOf, type PbftState } from '../../protocols/pbft/index.ts'
 // configurations are numbered in order. In a `PbftState`, the field `replicas` lists the voters of the current
 // configuration. PBFT tolerates f faulty voters out of 3f + 1.
 
-/** The current voters, and the sets of voters that can replace them without any further consent. */
+/**
+ * The current voters, and the sets of voters that can replace them without any further consent. A membership change
+ * needs the consent of a quorum of voters, but it takes effect in several stages, which then follow by themselves.
+ */
 export function possibleVoterSets({
   replicas: voters,
   next,
@@ -14,7 +17,8 @@ export function possibleVoterSets({
 }: PbftState): (readonly NodeId[])[] {
   // `next` is a membership that has been agreed on, but is not in force yet.
   const nextVoters = next?.voters ?? voters
-  // A joining member becomes a voter once a request of its own has been executed.
+  // A joining member becomes a voter once a request of its own has been executed. `lastExecuted` has the number of each
+  // member's last such request.
   const readyToVote = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
   return [voters, nextVoters, [...nextVoters, ...readyToVote]]
 }
@@ -30,9 +34,11 @@ export function canVerify(self: NodeId, knownVoters: readonly NodeId[], honestRu
 }
 
 /**
- * Whether enough honest voters are `staying` after a removal: more than twice as many as there are faulty ones among
- * the present `voters`. An administrator who removes more violates PBFT's assumption. With one faulty voter, any
- * removal may be requested, because the engine itself refuses to go below four voters.
+ * Whether a removal keeps PBFT's assumption intact. The honest voters that are `staying` must be more than twice as
+ * many as the faulty ones among the present `voters`. With seven voters of which two are faulty, all five honest ones
+ * must therefore stay.
+ *
+ * With one faulty voter, any removal may be requested, because the engine itself refuses to go below four voters.
  */
 export function toleratesFaulty(
   staying: readonly NodeId[],
@@ -56,7 +62,10 @@ function isLater(a: PbftState, b: PbftState): boolean {
   return executedBy(a) > executedBy(b)
 }
 
-/** Returns the last executed sequence number, or -1 for a replica that has no membership yet. */
+/**
+ * Returns the last executed sequence number, or -1 for a replica that has no membership yet. `log` has the executed
+ * requests after the sequence number `compacted`.
+ */
 function executedBy({ compacted, log, membership }: PbftState): number {
   return membership.voters.length === 0 ? -1 : compacted + log.length
 }

@@ -6,7 +6,7 @@ import { StakeWorld } from './stake-world.ts'
 // _candidates_, a recent part of the block tree.
 //
 // Goal: it may leave out an old branch only while that branch cannot win. Method: seven validators, of which only three
-// run, which is too few for finality. `world.pass(n)` runs n slots.
+// run, which is too few for finality. `world.pass(n)` lets n time slots pass, and four slots make an epoch.
 
 test('votes alone bring back a branch that the fork choice has left out', () => {
   // c builds a rival branch alone. After the partition, that branch loses, and falls far behind the head.
@@ -18,12 +18,14 @@ test('votes alone bring back a branch that the fork choice has left out', () => 
   world.heal()
   world.pass(80)
 
-  // The rival is still in a's tree, but is no longer among the candidates.
+  // The rival is still in a's tree, but is no longer among the candidates, whose IDs are the keys of `places`.
   const { state, chain } = world.node('a')
   expect(chain.tree.get(rival)).toBeDefined()
   expect(state.candidates?.places[rival]).toBeUndefined()
 
-  // The four absent validators vote for it.
+  // The four absent validators vote for it, and so outweigh the other three. The fork choice counts a vote's `head`.
+  // A vote also links a `source` to a `target`, each an epoch with the ID of a block (`root`). The source here is the
+  // genesis block, whose ID, `state.ledger.chain`, also identifies the chain in the signature.
   const source = { epoch: 0, root: state.ledger.chain }
   const target = { epoch: world.epoch, root: rival }
   for (const validator of absent) {
@@ -35,7 +37,7 @@ test('votes alone bring back a branch that the fork choice has left out', () => 
     world.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
   }
 
-  // One slot later, and without hearing from anybody else, a has switched to a chain that contains the rival.
+  // One slot later, and without hearing from anybody else, a's chain (`applied`) contains the rival.
   world.partition(['a'])
   world.pass(1)
 

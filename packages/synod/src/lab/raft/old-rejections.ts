@@ -1,13 +1,13 @@
 import type { NodeId } from '../../core/index.ts'
 import { Raft, type Message } from '../../protocols/raft/index.ts'
 
-// A variant of Raft for the model checker's bound `oldRejections`.
-
 /**
- * Behaves like earlier releases, with which today's leaders must be safe. A leader numbers its rounds of requests, and
- * a response names the round that it answers. When this follower rejects a request of an earlier term, it names that
- * old request's round. The leader of the current term must not take that for a response to its own round of that
- * number.
+ * A Raft whose followers reject outdated requests as earlier releases did. The model checker uses it if its option
+ * `oldRejections` is set, to show that today's leaders are safe in a cluster with such followers.
+ *
+ * A leader numbers its rounds of requests, and a response names the round that it answers. Suppose that a delayed
+ * request from round 7 of term 1 reaches a follower in term 2. This follower's rejection then has term 2, but still
+ * names round 7. If the same member leads term 2, it must not take that for a response to its new round 7.
  */
 export class RaftWithOldRejections extends Raft {
   override receive(message: Message, from: NodeId): void {

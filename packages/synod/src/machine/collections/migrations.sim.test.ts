@@ -4,8 +4,12 @@ import { versioned } from '../versioned.ts'
 import { collections } from './collections.ts'
 import { table } from './table.ts'
 
+// `collections` defines a state machine whose state consists of tables, which are like maps. Its arguments are the
+// tables, the function that applies a command, and how to migrate from the `previous` version. `openStorage` creates
+// the object that holds a machine's state.
+//
 // Goal: a migration of tables takes effect as a whole or not at all. Method: call the storage as a member does. `run`
-// applies and commits a command, and `install` restores a snapshot.
+// applies and commits a command. `install` restores a snapshot of a given version, in parts of `partBytes` bytes.
 
 // Versions 0 and 1 keep an immutable list of names. Version 2 moves them into a table, and version 3 rewrites its rows.
 const v0 = { initial: (): readonly string[] => [], apply: (names: readonly string[], name: string) => [...names, name] }
@@ -46,6 +50,7 @@ test('migrations lead from an immutable state to tables, and on to other tables'
   for (const name of ['a', 'b']) run(storage, name)
   const snapshotOfVersion0 = bytesOf(storage.snapshot())
 
+  // One call runs all migrations up to version 3, and a rollback undoes them all.
   storage.migrate(3, context)
   storage.rollback()
   expect(storage.state).toEqual(['a', 'b'])
@@ -77,6 +82,6 @@ test('a migration that throws leaves the previous version running', () => {
   storage.rollback()
 
   expect(bytesOf(storage.snapshot())).toEqual(before)
-  // Version 3 would return the name.
+  // Version 2 still applies the commands, and returns nothing. Version 3 would return the name.
   expect(run(storage, 'c')).toBeUndefined()
 })

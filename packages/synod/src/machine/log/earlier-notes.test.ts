@@ -3,8 +3,9 @@ import { commandWith, entryOf, standaloneMachine } from '../../../test/fixtures/
 import { notesIn, type VotesNote } from '../index.ts'
 import { parseNote } from './earlier-notes.ts'
 
-// A _note_ is a message from one member to the others that travels through the log. The earlier encoding, which
-// `entryOf` uses, writes it as the JSON text of a command in session 0.
+// A _note_ is a message from one member to the others that travels through the log. `entryOf` builds a log entry in the
+// encoding of earlier releases, where a note is disguised as a command: it has session 0, and JSON as its text.
+// `notesIn` returns the notes of an entry.
 
 const validNote: VotesNote = { type: 'votes', voters: 3, rejected: [1], applied: [] }
 
@@ -19,12 +20,14 @@ test('malformed notes are skipped', () => {
 })
 
 test('a truncated note is skipped', () => {
+  // The valid note comes last, so it is the one that loses a byte.
   const withoutLastByte = entryWithMalformedNotesAndValidOne().subarray(0, -1)
 
   expect(notesIn(withoutLastByte)).toEqual([])
 })
 
 test('notes leave the snapshot unchanged', () => {
+  // The machine counts its commands, so a note that was taken for a command would change the snapshot.
   const machine = standaloneMachine({ initial: () => 0, apply: (count: number) => count + 1 })
   const before = machine.snapshot().next()
 
@@ -33,7 +36,8 @@ test('notes leave the snapshot unchanged', () => {
   expect(machine.snapshot().next()).toEqual(before)
 })
 
-// `parseNote` has a fast path for the usual form of an entry's inputs. A seed with quotes takes the slow one.
+// An entry begins with its _inputs_: the time and the random seed for its commands. They are encoded like a note.
+// `parseNote` reads their usual form with a regular expression, but a seed with quotes makes it use `JSON.parse`.
 test.each(['5f-0a', '', 'a "b"'])('the inputs with the seed %j are read as they were written', (seed) => {
   const note = { type: 'inputs', time: Date.UTC(2030, 0, 1), seed }
 

@@ -85,8 +85,8 @@ export class Watermarks {
   /** The peers that have seen writes of this member that the directory lacks, each with the epoch of those writes. */
   private readonly witnesses = new Map<NodeId, number>()
   /**
-   * The epochs up to this one are _settled_. They are never used again, and if a peer names an unknown run from one of
-   * them, that is no sign of a revert.
+   * The epochs up to this one are _settled_: they are never used again, and their runs are no longer checked. After a
+   * revert, the peers still name the forgotten run. Settling its epoch keeps that from counting as another revert.
    */
   private settledEpoch: number
   private isReverted = false
@@ -172,8 +172,8 @@ export class Watermarks {
       if (lastReported === watermark.position) continue
 
       if (core.transmit(id, { type: 'watermark', watermark })) this.reportedPositions.set(id, watermark.position)
-      // Limit the rate of reports: while this timer runs, `journalSynced` sends none. The first report after a
-      // handshake does not count toward that limit.
+      // Limit the rate of reports: while this timer runs, `journalSynced` sends none. `ensure` starts the timer unless
+      // it is running. The first report after a handshake does not count toward that limit.
       if (lastReported > nothingReported) core.timers.ensure('report-watermark', reportInterval)
     }
   }
@@ -188,7 +188,8 @@ export class Watermarks {
     // The peer runs a release without watermarks, so it is not sent any either.
     if (lastSeen === undefined) return undefined
 
-    // A peer that has once testified to a revert stays refused for the rest of this run.
+    // Accept the peer if the directory has all the writes that the peer has seen, so that `lastSeen` is not beyond it.
+    // But a peer that has once shown a revert (a witness) stays refused for the rest of this run.
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
       this.reportedPositions.set(from, nothingReported)
       this.report()
@@ -281,6 +282,7 @@ export class Watermarks {
 
   // The file
 
+  /** Schedules a save, unless an earlier one is scheduled. `own.usual` is how long a sync takes on this disk. */
   private saveLater(delay: Milliseconds = saveInterval): void {
     const { timers, syncTimes } = this.core
     timers.ensureWithin('save-watermarks', Math.max(delay, syncsBetweenSaves * syncTimes.own.usual))

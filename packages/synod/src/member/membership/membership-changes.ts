@@ -85,8 +85,8 @@ interface Pending {
   readonly deadline: Milliseconds
   state: State
   /**
-   * Set if `changes` publishes this member's consent to another change, in a Byzantine cluster. It checks that a
-   * healthy quorum would remain after that other change.
+   * Set if `changes` publishes this member's consent to another change, in a Byzantine cluster (see `publish`). It
+   * checks that a healthy quorum would remain after that other change.
    */
   readonly consentCheck: QuorumCheck | undefined
   /** The last result of validation in `publish`, which may run in every tick. It holds until the membership changes. */
@@ -182,6 +182,7 @@ export class MembershipChanges {
     const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
     const consentCheck = consentsTo === undefined ? undefined : new QuorumCheck(this.core, this.health, consentsTo)
+    // `patience` is the timeout of a change.
     const deadline = now + this.limits.patience
     this.queue.push({ changes, answer, consentCheck, deadline, state })
     return undefined
@@ -207,6 +208,7 @@ export class MembershipChanges {
     const { status, options, engine } = this.core
     const { leading, leader, term } = status
     const now = this.core.ports.clock.now()
+    // The pause before a retry is not over. The timer `repeat` wakes the member when it is.
     if (first.state.until > now) {
       this.core.timers.ensureWithin('repeat', first.state.until - now)
       return
@@ -224,8 +226,13 @@ export class MembershipChanges {
   }
 
   /**
-   * Takes the place of a request to the leader in a Byzantine cluster. There, a member may change only its own contact,
-   * and does so through its own engine. If this returns with the change still waiting, the next tick calls it again.
+   * Takes the place of a request to the leader in a Byzantine cluster. There, a member may change only its own contact
+   * (its metadata), and does so through its own engine.
+   *
+   * Any other change needs a quorum. To remove e, for example, each member writes "remove e" into its own contact, as
+   * its _consent_. The removal happens once the contacts of a quorum say so.
+   *
+   * If this method returns with the change still waiting, the next tick calls it again.
    */
   private publish(pending: Pending, engine: ByzantineEngine<unknown, unknown, unknown>): void {
     const { status } = this.core

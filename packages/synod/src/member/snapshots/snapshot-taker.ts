@@ -34,6 +34,7 @@ interface Taking {
 const temporaryFile = 'snapshot-aside'
 
 // The option `snapshots.bytes` is the most that the journal may grow between two snapshots. These are fractions of it.
+// With its default of 256 MiB, they come to 16 MiB and 4 MiB.
 
 /** However small the state is, the journal may grow by this much before its size makes a snapshot due. */
 const smallestIntervalShare = 1 / 16
@@ -97,9 +98,11 @@ export class SnapshotTaker {
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
 
-    // A machine with files of its own has a snapshot file only as a copy for a peer. Taking the next snapshot deletes
-    // that copy, so do it soon, but not while a peer is fetching the copy. The peer would be offered the new snapshot
-    // instead, and the log could not be shortened yet anyway.
+    // A machine with files of its own has a snapshot file only as a copy for a peer. The next snapshot deletes that
+    // copy, so it is due as soon as the log has grown at all.
+    //
+    // But it waits while a peer is fetching the copy. The peer would be offered the new snapshot instead, and the log
+    // could not be shortened yet anyway. `served.least` returns Infinity if nothing is being fetched.
     const hasCopyForPeer = this.core.machine.stored !== undefined && this.store.files.names.size > 0
     if (hasCopyForPeer) {
       const oldestBeingFetched = this.store.served.least(now)
@@ -113,6 +116,9 @@ export class SnapshotTaker {
   /**
    * Returns by how many bytes the journal may grow before a snapshot is due. The log stays in memory, and is replayed
    * at startup, until a snapshot covers it. So a small state, which is cheap to save, is saved sooner than a large one.
+   *
+   * `intervalBytes` is a fraction of the state's size. By default, it is kept between 16 MiB and 256 MiB. A machine
+   * with files of its own copies nothing for a snapshot, so it always gets the lower bound.
    */
   private bytesMax(now: Milliseconds): number {
     const { bytes } = this.core.options.snapshots
@@ -129,6 +135,7 @@ export class SnapshotTaker {
    */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
+    // `increments` tracks the machine's changes. It is undefined if all snapshots must be whole.
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
       // Bring the machine's own files up to date.
@@ -138,6 +145,8 @@ export class SnapshotTaker {
       if (!this.wantsWhole) return this.syncOwnFiles(snapshot)
     }
 
+    // `base` is the earlier saved state that this file builds on, and `changes` supplies what has changed since. Both
+    // are undefined for a whole snapshot.
     const base = this.wantsWhole ? undefined : this.store.saved.base(ports.clock.now())
     const version = increments?.version ?? 0
     const changes = base === undefined ? undefined : increments?.since(base.version)
@@ -269,7 +278,11 @@ export class SnapshotTaker {
     })
   }
 
-  /** If space or a file descriptor is lacking, the snapshot is tried again later. Any other error halts the member. */
+  /**
+   * Gives up the snapshot in progress. If the disk `lacks` space or a file descriptor, it is tried again later. Any
+   * other error halts the member. If a whole snapshot did not fit, the next attempts prefer the smaller incremental
+   * ones.
+   */
   private abandon(error: DiskError): void {
     const { clock, log } = this.core.ports
     const wasWhole = this.taking?.before.files === 0

@@ -13,6 +13,7 @@ import { askAgainIfUnheard, mayAccept } from './repair.ts'
 //
 // - A _ballot_ identifies one attempt to lead. `ballot.round` counts the elections, like a term in Raft.
 // - `state.promised` is the highest ballot that this member has promised to follow. It refuses all lower ones.
+// - The _host_ is the code around this engine. It delivers messages, and writes the engine's records to the journal.
 // - A member is _under repair_ if it has lost journal records, and so may have forgotten promises and accepted values.
 
 /**
@@ -48,14 +49,16 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   const accepted = newlyAccepted(paxos, message)
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
 
-  // Decide before responding, so that the response reports the new decisions. During a membership change, the leader
-  // relies on that report to release the old voters, so `reportDecided` also writes it to the journal.
+  // Decide before responding, so that the response says how far this member has now decided. During a membership change
+  // (`isChanging`), the leader releases the old voters once enough new ones have decided far enough. This member must
+  // then not forget its decisions in a crash, so `reportDecided` writes them to the journal before the response leaves.
   decideThrough(paxos, decided)
   if (isChanging(paxos)) reportDecided(paxos)
 
   acknowledge(paxos, message, from)
 
-  // The leader also announces `stable`: the last slot that a quorum of the newest voters has decided.
+  // The leader also announces `stable`: the last slot that a quorum of the newest voters has decided. It tells a
+  // follower when the old voters are no longer needed.
   state.stable = Math.max(state.stable, message.stable)
   if (isHeartbeat(message)) catchUp(paxos, decided, from)
 }
@@ -110,6 +113,9 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
  * Called for each heartbeat, to fetch the decided values that this member lacks. A value is not requested at once,
  * because it may still be on its way. If it is still missing one heartbeat later, then it was lost in transit, or this
  * member has it only from an earlier leader.
+ *
+ * For example, a heartbeat announces that slot 9 is decided, and `state.missed` remembers the 9. If this member has
+ * decided only up to slot 7 when the next heartbeat arrives, `learnFrom` requests the rest from the leader.
  */
 function catchUp(paxos: MultiPaxosContext, leaderDecided: Index, leader: NodeId): void {
   const { state } = paxos

@@ -20,7 +20,10 @@ import { followers, sendAccept } from './proposing.ts'
 // 3. It tells its host to serve the read once the noted slot is applied.
 //
 // `state.termStart` is the slot of this leader's first own value, which follows all values from earlier leaders. It is
-// 0 until that value is proposed. A slot's _electorate_ is the set of its voters.
+// 0 until that value is proposed. `state.progress` has what the leader knows about each follower.
+//
+// A slot's _electorate_ is the set of its voters. It can differ from slot to slot, because a new membership takes
+// effect `options.alpha` slots after the one in which it was chosen.
 
 /** Begins a linearizable read, or returns false if this member cannot serve one. */
 export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
@@ -74,6 +77,7 @@ function areAllFollowersNear(paxos: MultiPaxosContext): boolean {
 /** Releases the reads whose round a quorum has responded to. */
 function answerConfirmed(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
+  // A newer leader would be elected by the voters of the first undecided slot, so it is their responses that count.
   const electorate = electorateAt(state, state.decided + 1, options.alpha)
   // `committedIndex` finds the highest number that a quorum has reached. Here the numbers are rounds.
   const confirmed = committedIndex(electorate, (id) => confirmedRound(paxos, id))
@@ -84,10 +88,10 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
 
   for (const { id, index } of answered) {
-    // Normally the read must see the log up to `index`, the slot that was noted at its arrival. The confirmation shows
-    // that the voters had chosen nothing after `index` under another leader. But if the voters have changed since the
-    // arrival, the confirmation comes from the new voters, and says nothing about what the old ones had chosen. The
-    // read must then see everything that is decided now.
+    // Normally the read must see the log up to `index`, the slot that was noted at its arrival. But suppose that
+    // `index` is 10, and that the voters have changed from slot 15 on. The confirmation then comes from the new voters,
+    // and says nothing about what the old ones had chosen in slots 11 to 14 under another leader. So that read must see
+    // everything that is decided now.
     const hasSameVoters = isSameElectorate(electorateAt(state, index + 1, options.alpha), electorate)
     env.readable(id, hasSameVoters ? index : state.decided)
   }

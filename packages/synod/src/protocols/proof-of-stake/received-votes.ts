@@ -6,9 +6,12 @@ import { isOffence, isSameVote, isSigned, type Vote } from './vote.ts'
 
 // Checks and records the votes of all validators. `state.votes` has each validator's recent ones.
 //
-// A vote links an earlier epoch, its source, to a later one, its target. Two votes by one validator conflict if they
-// have the same target epoch, or if one link surrounds the other, as epochs 1→4 surround 2→3. Such a pair is evidence
-// for "slashing": the validator loses its stake.
+// Time is divided into slots, of which `state.slot` is the current one, and a fixed number of slots make an epoch.
+//
+// A vote links an earlier epoch, its source, to a later one, its target. Two votes by one validator conflict
+// (`isOffence`) if they have the same target epoch, or if one link surrounds the other, as epochs 1→4 surround 2→3.
+// Such a pair is evidence for "slashing": the validator loses its stake. A vote can serve as evidence for
+// `options.evidenceAge` epochs.
 
 /** Handles a vote, and relays it if it is new. */
 export function onVote(node: Validator, received: Vote, from: NodeId): void {
@@ -29,6 +32,7 @@ export function acceptVote(node: Validator, received: Vote): boolean {
   const isValidator = (options.genesis.stakes[received.validator] ?? 0) > 0
   if (!isValidator || received.validator in state.proofs) return false
 
+  // A signature also covers the ID of the chain, so a vote from another chain is invalid here.
   if (isKnown(node, received) || !isSigned(state.ledger.chain, received, env)) return false
   return recordVote(node, received)
 }
@@ -54,11 +58,14 @@ export function recordVote({ state, options }: Validator, received: Vote): boole
   if (contradicted !== undefined) state.proofs[validator] = [contradicted, received]
 
   // Insert the vote, and drop those that are too old to serve as evidence. `forgetOldVotes` alone would not be enough,
-  // because it does not run while a restart replays the votes of all epochs. The age is measured from the new vote,
-  // whose target may be one epoch ahead of the current one.
+  // because it does not run while a restart replays the votes of all epochs. The age is measured from the new vote.
+  // Its target may be one epoch ahead of the current one, so one more epoch is kept.
   const oldestEpoch = target.epoch - options.evidenceAge - 1
   const recent = votesFrom(votes.toSpliced(position, 0, received), oldestEpoch)
   state.votes[validator] = recent
+
+  // A vote also names the newest block that its validator has seen (`head`). When the node chooses between forks, it
+  // counts only each validator's latest such block.
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })
   return true
 }

@@ -7,6 +7,10 @@ import { membersWithout } from '../upgrade/features.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 
 interface RejectionsParts {
+  /**
+   * `alarm(work)` creates an `Alarm`, which runs `work` later: either `soon`, or `after` a delay. `submit` puts a
+   * _note_, a message for all members, into the log. `enter` runs a function as one of the member's events.
+   */
   readonly member: Pick<LocalMember, 'status' | 'refusal' | 'alarm' | 'enter' | 'submit' | 'waitFor'>
   readonly guard: OutcomeGuard
   readonly signals: Signals
@@ -34,6 +38,7 @@ export class Rejections {
     this.voteAlarm = parts.member.alarm(() => void this.sendVotes())
     this.maintenanceAlarm = parts.member.alarm(() => this.maintain())
 
+    // Votes from the log go to the guard, and the guard's own new votes go into the log.
     const { guard, signals } = parts
     signals.noteDecided.on(({ index, origin, note }) => {
       if (note.type === 'votes') guard.decided(index, origin, note)
@@ -60,7 +65,7 @@ export class Rejections {
     return this.hasOldVoter && verdict !== 'applied' && isRunning
   }
 
-  /** Whether a voter runs a release that is too old to vote on commands. */
+  /** Whether a voter runs a release that is too old to vote on commands, because it lacks the feature `notes`. */
   private get hasOldVoter(): boolean {
     const { membership } = this.parts.member.status
     return membersWithout('notes', membership).some((member) => membership.voters.includes(member))
@@ -92,6 +97,7 @@ export class Rejections {
     const { member, guard } = this.parts
     this.isMaintenanceScheduled = false
 
+    // Maintenance may resume or halt the member, which is allowed only during one of its events.
     member.enter(() => guard.maintain())
     if (guard.needsMaintenance) this.scheduleMaintenance()
   }

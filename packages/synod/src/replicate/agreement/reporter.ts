@@ -8,13 +8,16 @@ import type { Quarantine } from './quarantine.ts'
 import type { OwnReport } from './tally.ts'
 
 interface ReporterParts {
+  /** `submit` puts an operation into the log, and `enter` runs a function as one of the member's events. */
   readonly member: Pick<LocalMember, 'self' | 'applied' | 'alarm' | 'enter' | 'read' | 'submit'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
+  /** Remembers, even across restarts, that this member's state is wrong or may be. */
   readonly quarantine: Pick<Quarantine, 'doubt' | 'isCopy' | 'halt'>
   readonly state: Pick<ReplicaState, 'allows'>
   readonly signals: Signals
 }
 
+/** A digest, with the flags `isCopy` and `isDisputed` that `compute` adds. */
 export type ComputedReport = CountedDigest & OwnReport
 
 /** A digest is computed in the background, in steps of about a millisecond. This is the pause between two steps. */
@@ -40,6 +43,7 @@ export class Reporter {
   /** Emitted if a report may not have reached the log. */
   readonly lost: Signal = new Signal()
   private readonly parts: ReporterParts
+  /** Calls `compute` when the next step is due. */
   private readonly alarm: Alarm
   private wasUrgent = false
 
@@ -76,9 +80,11 @@ export class Reporter {
     this.schedule()
     if (digest === undefined) return
 
-    // Two flags say how far this state can be trusted. `isCopy`: it came from a peer's snapshot, so it agrees with that
-    // peer even if both are wrong. This counts only under the rule `comparisonOnRequest`, which a cluster has once all
-    // members are upgraded. `isDisputed`: an earlier comparison has found a difference that no majority has settled.
+    // Two flags say how far this state can be trusted:
+    //
+    // - `isCopy`: it came from a peer's snapshot, so it agrees with that peer even if both are wrong. Older releases
+    //   do not know this flag. So it is set only once all members are upgraded, which `comparisonOnRequest` shows.
+    // - `isDisputed`: an earlier comparison has found a difference that no majority has settled.
     const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
     const isDisputed = quarantine.doubt === 'disputed'
     this.own = { ...digest, isCopy, isDisputed }
@@ -103,6 +109,7 @@ export class Reporter {
   /** Waits until this member has applied everything that is committed. Returns false if no quorum responds. */
   async catchUp(): Promise<boolean> {
     const { member } = this.parts
+    // A linearizable read does that waiting. It returns the callback's result, here the applied index, as `state`.
     const read = await member.read(() => member.applied)
     if (isError(read)) return false
 

@@ -74,7 +74,8 @@ test('a restarted member is accepted', async () => {
 })
 
 test('a member is accepted again after its machine vanished without closing its connections', async () => {
-  // b never closes a connection for its silence, so the old one is still open when the new one arrives.
+  // With this limit, b never closes a connection for its silence, so the old one is still open when the new one
+  // arrives. b watches the old one for a few ticks, hears nothing, and concludes that its process is dead.
   const b = await start('b', {}, { ...limits, silentTicksMax: 1_000_000 })
   await greetAs('before the crash', b)
 

@@ -11,6 +11,9 @@ import {
 
 // Frames travel between two members' transports over real sockets, until the sender closes. `start('a', { b: port })`
 // starts a transport for member a that dials b. Its `recorder` notes what the member would receive.
+//
+// A transport has a separate connection to a peer for each channel: `urgent`, `bulk` and `snapshot`.
+// `sendWhenConnected(node, to, channel, ...parts)` waits for that connection, and sends the parts as one frame.
 
 afterEach(cleanUp)
 

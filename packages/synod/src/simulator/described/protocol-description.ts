@@ -9,7 +9,12 @@ import type { Json } from '../plan/plan.ts'
 import type { Requests } from './requests.ts'
 import type { Situation } from '../subject-run.ts'
 
-/** The methods of a protocol that take one argument, except for those that every protocol has. */
+// A simulated run follows a _plan_, which is drawn from a seed, and has the run's settings, inputs and faults. After
+// the faults have ended, the _liveness check_ heals a group of nodes, the _core_, and demands that it makes progress.
+//
+// `Message` is what a protocol sends to its peers, and `Durable` is a record that it stores on disk.
+
+/** The names of a protocol's methods that take one argument, except for the methods that every protocol has. */
 type InputMethod<P> = {
   [M in keyof P]: P[M] extends (argument: never) => unknown ? M : never
 }[Exclude<keyof P, keyof Protocol<unknown, unknown, unknown>>]
@@ -19,9 +24,11 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
   /** The protocol's name. It is stored in replay files, and is part of their default file names. */
   readonly name: string
   /**
-   * Creates one participant. It is called at each start of a node, and again for the copy that tracks the durable
-   * state. Annotate its parameters: the other types are inferred from them. `signer` provides signatures that no other
-   * node can forge.
+   * Creates one participant. Annotate its parameters: the other types are inferred from them. `signer` provides
+   * signatures that no other node can forge.
+   *
+   * It is called at each start of a node, and again for a second instance that receives only the synced records. That
+   * instance shows the invariants which state would survive a power failure.
    */
   readonly make: (
     env: ParticipantEnvironment<Message, Durable> & Responds,

@@ -6,10 +6,17 @@ import type { Plan } from './plan.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 
-// Chooses how a simulated run ends, after its liveness check. `subject` is the system under test, and `without` lists
-// the types of faults that the user has turned off. `draws.for(purpose)` returns a separate random stream.
+// Chooses how a simulated run ends, after its liveness check. `subject` is the system under test, and its `pace` is
+// about one election timeout. `without` lists the types of faults that the user has turned off, and `errands` are the
+// run's admin operations. `draws.for(label)` returns a separate random stream for each label.
 
-/** A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. */
+/**
+ * A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. A subject opts
+ * into both with `outages`.
+ *
+ * Of the runs without an outage, one in four gets a slowdown. If only few of a subject's plans can test a slowdown,
+ * `needsSlowdown` picks those out, so that none of them is left to that chance.
+ */
 export function drawFinalPhase<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
@@ -40,7 +47,8 @@ function drawOutage(draws: Draws, nodeCount: number, without: readonly string[])
     role: i === 0 && hitsLeader ? 'leader' : 'follower',
   }))
 
-  // `deaf`, `mute` and `partial` are not fault types that `without` can name, so they are left out with `partition`.
+  // Leave out the faults that are turned off. The lasting faults `deaf`, `mute` and `partial` cut a member's links.
+  // `without` cannot name them, so they count as `partition`.
   const isFaultType = (type: string): boolean => faultTypes.some((known) => known === type)
   return faults.filter(({ type }) => !without.includes(isFaultType(type) ? type : 'partition'))
 }

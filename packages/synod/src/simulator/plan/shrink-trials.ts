@@ -6,6 +6,9 @@ import { withoutOrphanedNodes } from './plan-edits.ts'
 import type { Plan } from './plan.ts'
 import { frailNodesOf } from './strikes.ts'
 
+// A _plan_ is the script of one simulated run: its nodes, operations and faults. _Shrinking_ removes parts of a failing
+// plan for as long as it still violates the same invariant. The `subject` is the system under test.
+
 /** A plan that violates the invariant. */
 export interface Failure {
   readonly plan: Plan
@@ -16,8 +19,11 @@ export interface Failure {
 
 /** The callbacks of `ShrinkOptions`. */
 interface Callbacks {
+  /** Called with each new best plan. */
   readonly progress?: (plan: Plan, runs: number) => void
+  /** Asked before each run. Returns true to stop shrinking. */
   readonly enough?: () => boolean
+  /** Called after each simulated event, so that the caller can detect a hang. */
   readonly beat?: (() => void) | undefined
 }
 
@@ -56,6 +62,7 @@ export class ShrinkTrials<Simulated extends SimulatedNode, Node> {
    * within reach. Short runs are cheap, and so are tried with a few more seeds.
    */
   tryPlan(smaller: Plan): boolean {
+    // If the operation that added a node was removed, that node's events must go too.
     const plan = withoutOrphanedNodes(smaller, this.best.plan)
     // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. Such a failure would not be a
     // bug, so a change must not turn a survivable plan into one that is not.
@@ -77,7 +84,7 @@ export class ShrinkTrials<Simulated extends SimulatedNode, Node> {
     // node waits for votes.
     if (this.invariant === 'progress' && nodes.length < Math.min(...this.subject.sizes)) return false
     if (this.subject.tolerates?.(plan) === false) return false
-    // A frail node is one whose disk loses durable data.
+    // A frail node is one whose disk loses durable data. `subject.frail` says how many a cluster of this size survives.
     return frailNodesOf(plan).length <= this.subject.frail(nodes.length)
   }
 

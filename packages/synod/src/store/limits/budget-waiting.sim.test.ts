@@ -3,11 +3,17 @@ import { apply, budgeted, put } from '../../../test/fixtures/store/budgeted-stor
 import { commandOf } from '../../../test/fixtures/store/store-command.ts'
 import type { ReplicatedStore } from '../index.ts'
 
-// In Byzantine mode, a command waits while too much compacted history is still in memory, as it is when a reader of the
-// revision log prevents reclaiming. `applyInSteps` begins a command and `proceed` continues it. Both return true while
-// the command is unfinished. In both tests, the command's put creates revision 6.
+// In Byzantine mode, a command waits while the store exceeds its size limit by more than a quarter, and its compacted
+// revisions cannot be freed (reclaimed) because a reader still uses them. `budgeted` creates such a store, here with a
+// limit of 10,000 bytes, and `log.read(1)` opens such a reader.
+//
+// `applyInSteps` begins a command and `proceed` continues it. Both return true while the command is unfinished. The
+// third argument of `applyInSteps` is undefined because no client waits for the result.
 
-/** Writes and compacts revisions 2 to 5. Unless they are reclaimed, they take 16,000 bytes. */
+/**
+ * Writes and compacts revisions 2 to 5, so that the next put creates revision 6. Unless they are reclaimed, they take
+ * 16,000 bytes, which is more than the 12,500 above which a command waits.
+ */
 function writeAndCompact(machine: ReplicatedStore): void {
   for (let revision = 2; revision < 6; revision++)
     apply(machine, put('k', { valueBytes: 4000 }), { type: 'compact', revision, physical: false })
@@ -44,6 +50,7 @@ test('a command that waits for memory is woken when a reader or a hold ends', ()
     events.push(on)
     return () => void events.push('woken')
   }
+  // `isSliceOver` would ask the store to pause because it has run for too long.
   const control = { isSliceOver: false, block }
 
   expect(machine.applyInSteps(logIndex, commandOf([put('k')]), undefined, control)).toBe(true)

@@ -10,8 +10,13 @@ const isMapped = ({ buffer }: Uint8Array): unknown => Reflect.get(buffer, 'resiz
 test.each([true, false])('values survive a rewrite, and only large slabs are mapped: %s', (mayMap) => {
   const expectedTotalBytes = 1_000_000
   const slabs = new ValueSlabs(mayMap, expectedTotalBytes)
-  // The first value goes into a large shared slab. The others get a slab of their own size, one small and one large.
-  // Each value is filled with a different byte.
+  // A value above 32 KiB gets a slab of its own, and a slab is mapped only if it has at least 64 KiB:
+  //
+  // - 5,000 bytes go into a shared slab. That has the full 256 KiB, because many more values are expected.
+  // - 40,000 bytes get their own slab, which is too small to be mapped.
+  // - 100,000 bytes get their own slab, which is large enough.
+  //
+  // `length % 251` fills each value with a different byte.
   const values = [5000, 40_000, 100_000].map((length) => new Uint8Array(length).fill(length % 251))
   let offsets = values.map((value) => slabs.add(value))
   const read = (): Uint8Array[] => values.map(({ length }, at) => slabs.read(offsets[at] ?? 0, length))

@@ -20,7 +20,8 @@ import {
 import type { OperationRow } from './row.ts'
 import { readUsersChange, writeUsersChange } from './users-codec.ts'
 
-// The table of all store operations. Each has one row, with these columns:
+// The table of all store operations, whose fields are described in operation-types.ts. Each operation has one row, with
+// these columns:
 //
 // - `code` identifies the operation in the log, as a kind, or a kind and a subkind. `write` and `read` encode its
 //   fields.
@@ -74,6 +75,7 @@ const unmetered = {}
  * Every store operation, in the order of their codes. The type requires exactly one row for each `type` of operation.
  */
 const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<BareOperation, { type: Type }>> } = {
+  // A member proposes this to find out whether the cluster makes progress.
   nothing: {
     code: [0],
     level: 0,
@@ -146,6 +148,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: needsIntactData,
     budget: { leases: ({ id }) => [id] },
   },
+  // Ends a lease whose time has run out.
   leaseExpire: {
     code: [7],
     level: 0,
@@ -159,6 +162,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: needsIntactData,
     budget: unmetered,
   },
+  // A new leader takes over the timing of all leases.
   leaseLead: {
     code: [8],
     level: 0,
@@ -189,6 +193,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: { limit: limitAlarms, isOutsideQuota: true },
   },
+  // Only the leader keeps time for leases. So another member asks it for a lease's remaining time (`leaseAsk`), or for
+  // a renewal (`leaseRenew`), and the leader responds with `leaseTell`. `question` is the ID of the request.
   leaseAsk: {
     code: [11],
     level: 0,
@@ -237,6 +243,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     budget: { work: workOfUsers, limit: limitUsers, isOutsideQuota: true },
   },
   // The code [14, 1] is `caller`, which only wraps another operation, and so has no row.
+  // A `session` creates or renews a user's login.
   session: {
     code: [14, 2],
     level: 1,
@@ -259,6 +266,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: { limit: limitSession, isOutsideQuota: true },
   },
+  // Renews a lease through the log, for when no single member is trusted to keep the time.
   leaseRegrant: {
     code: [15, 0],
     // Only Byzantine mode proposes this, and every release that has that mode can read it.
@@ -269,6 +277,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: unmetered,
   },
+  // Raises the cluster level to 2. Later levels use `raiseLevel`.
   upgrade: {
     code: [15, 1],
     level: 0,
@@ -278,6 +287,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: unmetered,
   },
+  // Records how much time the leader has counted, so that its successor does not start every lease from its full TTL.
   leaseCheckpoint: {
     code: [15, 2],
     level: 2,
@@ -304,6 +314,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     // limited by allowing only one in each entry of the log.
     budget: { isOncePerCommand: true },
   },
+  // Starts a corruption check. Each member hashes its store, and responds with a `hashReport`.
   hashRequest: {
     code: [15, 3],
     // Earlier releases skip this operation and the next, and so take no part in corruption checks.

@@ -32,9 +32,10 @@ test('a transaction that reads too many keys is rejected before it changes anyth
   expect(store.apply(txn(times(100, { ...allKeys, limit: 10 })))).toMatchObject({ type: 'txn' })
 })
 
-test('a write compares many keys in steps, and needs its bytes only when it begins', () => {
+test("a transaction compares many keys in steps, and does not rely on its request's buffer after the first", () => {
   const store = storeWith50000Keys()
   const { revision } = store
+  // The condition is that all 50,000 keys have the value "v", which is true.
   const operand = { field: 'value', bytes: bytes('v') } as const
   const compare = {
     key: bytes('key'),
@@ -58,15 +59,18 @@ test('a write compares many keys in steps, and needs its bytes only when it begi
   expect(store.range(rangeOf(bytes('a')))).toMatchObject({ kvs: [{ value: bytes('b') }] })
 })
 
+// A member calls `checkComparisons` before it proposes a transaction. `tree` is the store's index of keys.
 test('a proposer rejects a transaction whose comparisons would visit too many keys', () => {
   const { tree } = storeWith50000Keys()
   const { key, rangeEnd } = allKeys
+  /** A transaction with `count` comparisons over all keys. What they compare does not matter. */
   const comparing = (count: number, failure: TxnRequest['failure'] = []): TxnRequest => {
     const compare = Array.from({ length: count }, () => ({ key, rangeEnd, result: 0, target: 0, operand: undefined }))
     return { type: 'txn', compare, success: [], failure }
   }
 
-  // 11 comparisons of 50,000 keys are within the limit of a million, and 22 are not.
+  // 11 comparisons of 50,000 keys are within the limit of a million. With 11 more in a nested transaction, they exceed
+  // it.
   expect(checkComparisons(comparing(11), tree)).toBeUndefined()
   expect(checkComparisons(comparing(11, [comparing(11)]), tree)).toBe(errors.tooManyKeys)
 })

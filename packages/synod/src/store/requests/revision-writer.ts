@@ -177,8 +177,9 @@ export class RevisionWriter {
 
     // With `prevKv`, the client wants the deleted key-value pairs. They can get into the result in two ways:
     //
-    // - If the request is for an interval, and the budget has a `reader`, that fetches them from the log afterward.
-    // - Otherwise `collect` adds each pair just before its key is deleted, until the budget is used up.
+    // - Normally `collect` adds each pair just before its key is deleted, until the budget is used up.
+    // - For a range of keys, that could delay the operations that follow. So if the budget comes with a `reader`, the
+    //   result is returned without the pairs, and that reader fetches them from the log afterward.
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
       if (request.prevKv && pairBudget.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
@@ -255,6 +256,7 @@ class DeletedPairs implements UnreadPairs {
     this.found = count
   }
 
+  /** Appends the pairs to `kvs`. `pace` adds up the estimated work, and says when to yield to other work. */
   *read(kvs: KeyValue[], pace: Pace): ReturnType<UnreadPairs['read']> {
     const { log, first, found } = this
     for (let deletion = first; deletion < first + found; deletion++) {

@@ -11,9 +11,11 @@ import { restart, startWithThreeWrites } from '../../fixtures/member/watermark-c
 
 test('one Byzantine peer cannot halt a member with a false watermark', () => {
   const cluster = startWithThreeWrites('pbft')
+  // A watermark's `epoch` counts the member's starts. Member b claims to have seen d in an epoch far in the future.
   const seen = present(cluster.present('b').lastSeen('d'), 'a watermark')
   cluster.present('b').lastSeen = () => ({ ...seen, epoch: 2 ** 32 - 1 })
 
+  // If d believed b, it would halt, and this fourth write would fail.
   restart(cluster, 'd')
   expect(cluster.put('d', 4)).toBe(4)
 })
@@ -22,7 +24,8 @@ test('a peer that missed more starts than the member remembers does not report a
   const cluster = startWithThreeWrites('raft')
   cluster.kill('a')
 
-  // A member remembers its last 64 runs.
+  // A member remembers its last 64 runs. So when a returns, it repeats a watermark from a run that b no longer knows.
+  // An unknown run is normally the sign of a revert, and would halt b.
   for (let i = 0; i < 70; i++) restart(cluster, 'b')
   restart(cluster, 'a')
 

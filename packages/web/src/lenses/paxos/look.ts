@@ -53,8 +53,10 @@ export function lookOf({ state, durable }: ParticipantNode<PaxosState>, members:
   return {
     ...fields,
     ...statusOf(fields),
+    // Other protocols show their term or view here.
     number: '',
-    // The member's row in the table. `cell` takes a text, whether it is on disk, and a small note.
+    // The member's row in the table, from column `firstCell` on. `cell` takes a text, whether it is on disk, and a
+    // small note.
     cells: [
       cell(promised, /* isFirm */ true),
       cell(accepted, /* isFirm */ true, acceptedIn),
@@ -88,6 +90,7 @@ function tallyOf(
   members: readonly NodeId[],
 ): Tally {
   const needed = majority(members.length)
+  // `votes` lists, for each ballot, the acceptors from which this member has heard that they accepted it.
   const acceptors = votes.find((vote) => ballotText(vote.ballot) === ballotText(ballot))?.from ?? []
   if (acceptors.length > 0) return { of: 'accepts', from: acceptors, needed }
 

@@ -2,6 +2,7 @@
 // messages grouped by phase. Each group is drawn as a column, which is called a band.
 //
 // A look is a replica's visible state. `lastLookAt` returns the last one up to a moment, even if the replica is down.
+// Each of a look's `slots` is the replica's state for one sequence number.
 
 import type { PbftLook } from '../../lenses/pbft/look.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
@@ -22,6 +23,7 @@ export interface Progress {
 const searchDepth = 1500
 
 export function progressAt(record: Recorded, at: number): Progress {
+  // The `lens` is the playground's knowledge of the protocol. `plan` is the run's script, which has the initial nodes.
   const { members, lens, plan } = record
   const quorum = lens.quorum?.(plan?.nodes.length ?? members.length, plan?.settings) ?? members.length
   const looks = members.flatMap((id) => (lastLookAt(record, id, at) as PbftLook | undefined) ?? [])
@@ -47,7 +49,7 @@ export function progressAt(record: Recorded, at: number): Progress {
 
 /** The first sequence number that a quorum of honest replicas has not executed yet, or else the last one in use. */
 function sequenceToShow(record: Recorded, at: number, looks: readonly PbftLook[], quorum: number): number {
-  // Judge by a slightly earlier moment, so that the student sees the full certificates before the picture moves on.
+  // Judge by a slightly earlier moment, so that the student sees the completed quorums before the picture moves on.
   const earlier = at - record.typicalLatency
   const honest = record.members.filter((id) => !record.liars.includes(id))
   const lastExecuted = honest.map((id) => (lastLookAt(record, id, earlier) as PbftLook | undefined)?.executed ?? 0)
@@ -70,6 +72,7 @@ function viewToShow(looks: readonly PbftLook[]): number {
 /** The requests that any replica has accepted for a sequence number, also in earlier views: their texts by digest. */
 function requestsAt(record: Recorded, at: number, sequence: number): ReadonlyMap<string, string> {
   const requests = new Map<string, string>()
+  // A replica's `samples` are its looks over time, oldest first.
   for (const samples of record.members.map((id) => record.samples(id))) {
     const end = firstAfter(samples, at, timeOf)
     for (const { look } of samples.slice(Math.max(0, end - searchDepth), end)) {

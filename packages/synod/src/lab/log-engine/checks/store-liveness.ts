@@ -8,7 +8,10 @@ import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
 import { CoreSelection, type MemberKnowledge } from './core-selection.ts'
 import { Probes, type Submit } from './probes.ts'
 
-/** What the check needs from its run. */
+/**
+ * What the check needs from its run. `MemberKnowledge` adds the Byzantine members (`liars`), and the run's `plan`,
+ * whose `errands` are its admin operations, such as membership changes.
+ */
 interface Parts extends MemberKnowledge {
   readonly settings: StoreSettings
   /** The longest round trip with which the cluster must still make progress. */
@@ -20,7 +23,10 @@ interface Parts extends MemberKnowledge {
   readonly submit: Submit
 }
 
-/** A generous estimate of a round trip: it is longer than the mean of the slowest network that a run can have. */
+/**
+ * A generous estimate of a round trip: it is longer than the mean of the slowest network that a run can have. `pace` is
+ * the run's time scale of 1,000 ms, so this is 50 ms.
+ */
 const roundTrip = pace / 20
 
 /**
@@ -125,6 +131,7 @@ export class StoreLiveness<Message, Durable> {
   service(): Service | undefined {
     const { world } = this
     const { isByzantine, quorum } = this.parts.faultModel
+    // A member `takesPart` if it can count toward a quorum: it is running, and has lost no data.
     const isHealthy = (id: NodeId): boolean =>
       world.isUp(id) && this.coreSelection.takesPart(id) && !this.parts.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
@@ -161,6 +168,7 @@ export class StoreLiveness<Message, Durable> {
     let text = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
 
     if (this.parts.plan.errands.length > 0) text += `, of ${describeMembership(membership)}`
+    // `asks` is a text about the engine's open requests.
     text += this.parts.observed.get(id)?.asks ?? ''
     if (this.parts.extraClients?.hasLeases(id) === true) text += ', has leases'
     if (repairing) text += ', is being repaired'

@@ -7,8 +7,11 @@ import { raftSubject } from '../../raft/index.ts'
 // raise a false alarm.
 
 test('a candidate that waits for slow disks does not count as a failed voter', () => {
-  // At the end of this run, every sync takes 14 election timeouts. The leader commits an entry while it hands over, and
-  // its successor learns of that commit only after three syncs.
+  // The check normally takes a voter for failed if it leaves a committed entry unapplied for a long time.
+  //
+  // At the end of this run, every sync takes 14 election timeouts (`plan.slowdown`). The leader commits an entry while
+  // it hands over. Its successor is healthy, but is still a candidate, and learns of that commit only after three
+  // syncs. So the other members are right to keep counting it.
   const plan = drawPlan(raftSubject, 1_952_000_381)
 
   const { violation } = simulate(raftSubject, plan)

@@ -50,6 +50,7 @@ export class ClusterIdentity {
    * the generation has risen since the client first used the cluster, and returns whether it did.
    */
   refuseIfRecovered(link: Link): boolean {
+    // Only a ready member's generation counts. `problem` says why a member cannot serve commands yet.
     const { problem, generation } = link.status
     if (problem !== undefined || generation === undefined) return false
 
