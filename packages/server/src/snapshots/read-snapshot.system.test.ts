@@ -19,7 +19,8 @@ import type { ReadSnapshot } from './read-snapshot.ts'
 
 // Synod restores the snapshot files that etcd writes. `savedByEtcd` is a real one, from etcd 3.5.30. `etcdFile` builds
 // others from the rows of their buckets: `key` has a `changeRow` for each change of a key, where version 0 stands for a
-// deletion, and `meta` has etcd's bookkeeping, such as the revision of the last compaction.
+// deletion, and `meta` has etcd's bookkeeping, such as the revision of the last compaction. `snapshotFileOf` saves a
+// store as Synod does, and `refusalOf` returns the error for a file that cannot be restored.
 
 /** Returns `[value]` of the key at a revision (0 for the newest), `[]` if it is absent, or the error's message. */
 function valueOf({ machine }: ReadSnapshot, key: string, revision = 0): unknown {
@@ -36,6 +37,7 @@ describe('a file saved by etcd', () => {
     expect(store.revision).toBe(savedRevision)
     expect(store.compacted).toBe(6)
     expect(store.tree.count).toBe(186)
+    // The key `changed` had the value 2 at the compaction. It was deleted at revision 7, and later put again.
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 7)).toEqual([])
     expect(valueOf(found, 'changed', 6)).toEqual(['2'])
@@ -100,6 +102,7 @@ describe("the import of etcd's history", () => {
       changeRow({ ...kv, modRevision: 5, version: 4, lease: 9n }),
       changeRow({ ...kv, key: bytes('gone'), createRevision: 7, modRevision: 7 }),
     ]
+    // etcd had finished the compaction at revision 3, but not yet the one at revision 6.
     const meta = [
       { key: bytes('finishedCompactRev'), value: revisionKey(3, 0) },
       { key: bytes('scheduledCompactRev'), value: revisionKey(6, 0) },
@@ -124,6 +127,7 @@ describe("the import of etcd's history", () => {
     const compaction = { key: bytes('finishedCompactRev'), value: revisionKey(3, 0) }
     const byEtcd = [{ key: bytes('consistent_index'), value: new Uint8Array(8) }, compaction]
 
+    /** Returns the events of the compacted revision, or undefined if a watch cannot start there. */
     const changesOf = async (keys: readonly Row[], meta: readonly Row[]): Promise<string[] | undefined> => {
       const { machine } = await restoreFrom(etcdFile({ key: keys, meta }), { skipHashCheck: true })
       return compactedChanges(machine.store)

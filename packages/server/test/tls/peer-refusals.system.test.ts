@@ -21,6 +21,10 @@ import { until } from '../fixtures/until.ts'
 //
 // `authority.peer(names, changes?)` gives TLS settings with a certificate for these member names. By default it is
 // valid for the host 127.0.0.1, both as a server and as a client.
+//
+// `connectBToA(tlsOfB, options?)` starts both transports. The membership at `a` lists a, b and c. With `isKnown: false`
+// it lacks b. `knownAs` replaces b's contact in that membership, and `claims` the one that `b` sends in its greeting.
+// `expectRefusal` checks that no greeting gets through, and that one of the two sides logs the given reason.
 
 describe('a process that is not that member is refused', () => {
   test('another member', async () => {
@@ -102,6 +106,7 @@ describe('a process that is not that member is refused', () => {
   })
 
   test('an unknown peer at an address with a zone, which certificates cannot express', async () => {
+    // The zone is the `%eth0` in this IPv6 address. It is ignored, so the rest of the address must match.
     const claims = writeContact({ name: 'b', peerUrls: ['https://[fe80::1%eth0]:1'] })
     const both = await connectBToA(authority.peer(['b'], { hosts: ['fe80::2'] }), { isKnown: false, claims })
     await expectRefusal(both, /is not valid for fe80::1%eth0, where member b is/)

@@ -7,7 +7,10 @@ import type { Role } from './statements/sql-rules.ts'
 const fullCode = 13
 const corruptIndexCode = 779
 
-/** The checks that distinguish a disk fault from a statement's own error. */
+/**
+ * The checks that distinguish a disk fault from a statement's own error. `verifyAll` reads the whole database, and
+ * throws if it is damaged. A database in memory has neither check.
+ */
 export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
 
 /**
@@ -17,6 +20,8 @@ export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
  *
  * The error code alone does not always tell, because SQLite also reports some mistakes in SQL as disk faults. If those
  * were taken for real faults, one command would stop every member, and would do so again at each restart.
+ *
+ * `role` says what the statement was part of: a read, a command or a migration.
  */
 export function statementErrorOf(error: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): unknown {
   // An error is "local" if its code points at this machine, as with an I/O error or a full disk.
@@ -51,6 +56,7 @@ function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, 
  * explains the report, and undefined if the disk may really be full.
  */
 function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
+  // The table `sqlite_sequence` has the highest number of each AUTOINCREMENT column. The limit is 2^63 - 1.
   const hasSequences = hasRow(db, `sqlite_master WHERE name = 'sqlite_sequence'`)
   const isExhausted = hasSequences && hasRow(db, 'sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
 

@@ -65,7 +65,9 @@ export class SqliteStorage<Command, Result, Effect>
    * release accepts either hash, but an earlier one would refuse the database if the stored hash changed.
    */
   private fingerprints: readonly number[] = []
+  /** The user's code for each supported version, oldest first. Version n has the schema of the first n migrations. */
   private readonly definitions: readonly Definition[]
+  /** Which of Synod's newer behaviors are enabled. They are the same on all members while a command runs. */
   private readonly rules: RulesInForce
   private readonly medium: Medium
   /** The database as commands see it. */
@@ -83,12 +85,15 @@ export class SqliteStorage<Command, Result, Effect>
   private runningSum = new RunningSum(0)
   /** The time and the random numbers of the running command. Undefined between commands. */
   private inputs: Inputs | undefined
-  /** Set while a command is recorded. */
+  /** Collects the running command's statements, while the leader records them for `writeRecorder`. */
   private recording: Recording | undefined
   /**
    * Why one of the running command's statements was refused, if one was. The whole command is then rejected, even if
-   * `apply` catches the error. Suppose that `apply` could carry on instead. An earlier release does not refuse the
-   * statement, so it would take another path when it replays the command. A rejection, however, it reads from the log.
+   * `apply` catches the error.
+   *
+   * That keeps members with an earlier release, which does not refuse the statement, in agreement with this one. They
+   * learn of a rejection from the log. But if `apply` caught the error and carried on, they could not know that, and
+   * would compute a different result.
    */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -141,6 +146,8 @@ export class SqliteStorage<Command, Result, Effect>
     const simulatedInputs = (): Inputs => ({ now: this.lastTime, random, isLocal: true })
     const inputsOfRead = this.files === undefined ? simulatedInputs : realInputs
 
+    // `databaseOn` passes each of the user's statements to this callback. `use` takes SQLite's prepared statement, and
+    // performs the user's call on it, such as `get` or `all`.
     const { prepare } = databaseOn((sql, use) => {
       if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
 
@@ -231,6 +238,7 @@ export class SqliteStorage<Command, Result, Effect>
   /** Connects to the medium's current database, and continues from its bookmark. */
   private connect(): Connection {
     const { db } = this.medium
+    // `orFail` turns any error into a `StorageFailure`, which stops the member instead of rejecting a command.
     const bookmark = orFail(() => readBookmark(db)) ?? emptyBookmark
     checkNotEdited(this.migrations, bookmark.migrations)
 
@@ -263,7 +271,10 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
-  /** Commits the SQLite transaction, together with a bookmark for this log index, and the changed records. */
+  /**
+   * Commits the SQLite transaction, together with a bookmark for this log index, and the changed _records_. Those are
+   * Synod's own state, such as sessions and timers, as texts by key. A change to undefined deletes a record.
+   */
   private save(index: number, changes: ReadonlyMap<string, string | undefined>): void {
     const { connection } = this
     const { sum, correction } = connection.checksum
@@ -327,6 +338,7 @@ export class SqliteStorage<Command, Result, Effect>
 
   /** Applies a command, and adds the statements with which it writes to `writes`. */
   private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
+    // The random numbers are counted, so that a replay can skip those that were drawn outside the recorded statements.
     const inputs = new CountedInputs(context)
 
     this.recording = new Recording(writes, inputs)
@@ -357,6 +369,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.connection.begin()
   }
 
+  /** Runs the migrations up to `version`, and adds the checksum of their writes to the migration sum, modulo 2^32. */
   private migrateTo(version: number, inputs: Inputs): void {
     const sum = runMigrations(this.connection, this.migrations.slice(0, version), this.version, inputs)
     if (this.migrationSum !== null) this.migrationSum = (this.migrationSum + sum) >>> 0
@@ -451,6 +464,7 @@ export class SqliteStorage<Command, Result, Effect>
     return this.migrations.some((sql, at) => fingerprintOf(sql) !== this.fingerprints[at])
   }
 
+  /** Returns a sink that receives a snapshot, which then replaces the database. */
   install(_version: number, progress: StorageProgress): SnapshotSink {
     const sink = orFail(() => this.medium.install((db) => this.adoptReceivedDatabase(db, progress)))
     return {

@@ -10,6 +10,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
 // whether `until` became true. `agree()` runs until all members have the same list.
 
+/** Starts a cluster whose members take a snapshot before replaying their log at a restart would take over 1,000 ms. */
 function started(): TallyCluster {
   const cluster = new TallyCluster({ options: { snapshots: { ...defaultMemberOptions.snapshots, replayTime: 1000 } } })
   cluster.startAll()
@@ -84,7 +85,8 @@ test('a member that pauses while it reads its journal restores the same state', 
   cluster.puts(21, 21)
   cluster.run(1000)
 
-  // Each of the three members has paused at least once for each write, and each pause was resumed.
+  // Each call of `isOver` is a pause. Each of the three members has paused at least once for each write, and each pause
+  // was resumed.
   expect(isOver.mock.calls.length).toBeGreaterThan(3 * 20)
   expect(resume.mock.results.filter(({ value }) => value === true)).toHaveLength(isOver.mock.calls.length)
   for (const machine of cluster.machines.values()) expect(machine.operations).toHaveLength(21)

@@ -1,7 +1,8 @@
 // Turns a member's report of the cluster into the headline and the advice of the console's banner.
 //
 // The report (`Cluster`) is the view of one member, `self`, which serves the page. These of its fields matter most:
-// - `silent` lists the members that `self` cannot reach, and `unhealthy` gives the problem of each other unwell member.
+// - `history` is a list of moments, and `presentOf` returns the latest. A moment has the `leader`, the members that
+//   `self` cannot reach (`silent`), and the problem of each member that is reachable but `unhealthy`.
 // - `spare` is how many more voters may fail before writes stop. If it is negative, that many are missing from a
 //   quorum.
 // - `readsLocally` is true if `self` cannot serve linearizable reads.
@@ -76,6 +77,7 @@ function outageOf(cluster: Cluster): BannerText | undefined {
   const hasReachableLeader = leader !== undefined && !silent.includes(leader)
   if (!hasReachableLeader && !isAloneInViewChange(cluster)) return missingLeader(cluster)
 
+  // `problem` says why this member cannot apply new entries.
   if (problem !== undefined) return { headline: `${self} cannot serve requests`, advice: `The reason: ${problem}.` }
 
   // Either alarm stops writes. Corruption is the more serious one.
@@ -123,8 +125,10 @@ const nearlyFull = 0.9
 /** Describes the most serious problem that does not stop writes. Undefined if there is none. */
 function warningOf(cluster: Cluster): BannerText | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
-  const [headline, ...others] = memberProblemsIn(presentOf(cluster))
 
+  // The first sentence about unreachable or unhealthy members becomes the headline. The advice has the other sentences,
+  // and then says how many more failures the cluster survives, and what the operator should do.
+  const [headline, ...others] = memberProblemsIn(presentOf(cluster))
   if (headline !== undefined) {
     return {
       headline,

@@ -10,7 +10,8 @@ import type { StartOptions } from '../../config/start-settings.ts'
 import { memberSettingsHook, type Environment } from '../settings-hooks.ts'
 
 // Declares `synod cluster dev`. Its code is imported only when it runs, and reports its exit code to `done`. `fallback`
-// is a flag's default value.
+// is a flag's default value, and `environment: false` means that no environment variable sets the flag. `exitOverride`
+// makes commander throw instead of ending the process.
 
 export function addDevCluster(program: Command, environment: Environment, done: Done): void {
   const cluster = program
@@ -45,10 +46,13 @@ export function addDevCluster(program: Command, environment: Environment, done: 
       description: 'With --engine pbft: the members that misbehave and their attacks, such as m2=equivocate',
       environment: false,
     },
+    // The flags of `synod start` that are passed on to all members alike.
     ...sharedSettings,
     { flag: '--log-outputs', argument: 'list', choices: ['default', 'stderr'], hidden: true, description: 'etcd flag' },
   ])
 
+  // etcd's flags are accepted too, but hidden in the help. The hook completes the members' settings before the action
+  // runs, for example from a configuration file.
   addEtcdFlags(dev)
     .addHelpText('after', '\nExamples:\n  synod cluster dev --nodes 5\n  synod cluster dev --tls --data-dir tls-data')
     .hook('preAction', memberSettingsHook(environment))

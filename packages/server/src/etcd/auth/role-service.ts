@@ -10,8 +10,10 @@ import { proposeChange, readUsers, type Parts } from './auth-state.ts'
 // The handlers of etcdserverpb.Auth that manage roles and their permissions. rpcs.ts lists the permission that each
 // call requires. Changes go through the log (`proposeChange`), and queries are linearizable reads (`readUsers`).
 //
-// `store.users` is the whole state of authentication. Within it, `users` and `roles` are maps by name. A handler whose
-// request has no fields still decodes it, so that a malformed request is refused.
+// Each handler gets the parts of this member (`etcd`), the gRPC call to respond to, and the encoded request. A handler
+// whose request has no fields still decodes it, so that a malformed request is refused.
+//
+// `store.users` is the whole state of authentication. Within it, `users` and `roles` are maps by name.
 
 export function roleAdd(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name } = decode('AuthRoleAddRequest', message)
@@ -47,9 +49,11 @@ export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Arr
  */
 const allKeysPermission: Permission = { type: permissionTypes.readWrite, key: noBytes, rangeEnd: Uint8Array.of(0) }
 
-/** Users may read the roles that they have. */
+/** Users may read the roles that they have, and root may read all. */
 export function roleGet(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { role: name } = decode('AuthRoleGetRequest', message)
+  // A rule returns why the caller is refused, or undefined if it is allowed. `refuseRoot` is the rule that allows only
+  // callers with the role root.
   const rule: Rule = (store, caller) => {
     const user = caller === undefined ? undefined : store.users.users.get(caller.user)
     const hasRole = user?.roles.includes(name) === true

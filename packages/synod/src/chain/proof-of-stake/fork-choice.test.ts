@@ -7,8 +7,10 @@ import { heaviestHead, laterVote, type Checkpoint, type ForkChoice, type VotedBl
 const genesis: Checkpoint = { epoch: 0, root: 'g' }
 
 describe('the fork choice', () => {
-  // Two branches: g ← a ← b, and g ← c ← d. The validators are x and y, and `votes` has the head that each voted for. A
-  // block's `finalized` is the latest checkpoint that the votes in its own branch have finalized.
+  // Two branches: g ← a ← b, and g ← c ← d. The validators are x and y, and `votes` has the head that
+  // each voted for. A vote also counts for that block's ancestors. The search for the head starts at `justified`.
+  //
+  // A block's `finalized` is the latest checkpoint that the votes in its own branch have finalized.
   const blocks: VotedBlock[] = [
     { id: 'a', parent: 'g', finalized: genesis },
     { id: 'b', parent: 'a', finalized: genesis },
@@ -26,6 +28,7 @@ describe('the fork choice', () => {
   test('weighs branches by stake, not by the number of validators or blocks', () => {
     expect(heaviestHead(choice)).toBe('b')
 
+    // Each branch now has one validator and two blocks, but y has more stake. The head is the last block of y's branch.
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'c', targetEpoch: 1 } }
     expect(heaviestHead({ ...choice, votes })).toBe('d')
   })
@@ -37,6 +40,7 @@ describe('the fork choice', () => {
   })
 
   test('pitfall N9: the proposer boost adds weight to the boosted block', () => {
+    // The boost is extra weight for the current slot's first block that arrives in time.
     const stakes = { x: 2, y: 2 }
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'd', targetEpoch: 1 } }
 

@@ -7,7 +7,9 @@ import { bitsOf, type Space } from '../space.ts'
 import type { Graph } from './components.ts'
 import { Pending } from './pending.ts'
 
-// The graph on which `eventually` properties are checked. A search keeps no transitions, so it is built afterward.
+// The graph on which the model checker tests `eventually` properties. Such a property says that every fair run reaches
+// a state in which it holds. A run is fair if it does not postpone a _due_ event forever, such as the delivery of a
+// message. The main search keeps no transitions, so this graph is built afterward.
 
 /**
  * The graph of the states that are still waiting for some `eventually` property to hold. A state is its index in the
@@ -15,7 +17,7 @@ import { Pending } from './pending.ts'
  */
 export class WaitingStates implements Graph {
   readonly size: number
-  /** For each state, a bit mask of the properties that do not hold. */
+  /** For each state, a bit mask of the `eventually` properties that do not hold. Bit i stands for property i. */
   private readonly unsatisfied: Int32Array
   /** A state's edges have consecutive numbers, from its entry in `firstEdges` up to its entry in `endEdges`. */
   private readonly firstEdges: Int32Array
@@ -29,7 +31,10 @@ export class WaitingStates implements Graph {
   /** For each edge, its event. */
   private readonly events = new Numbers()
 
-  /** Visits all states again, because a search keeps only their fingerprints. */
+  /**
+   * Visits all states again, because the search has kept only their hashes. `known` has those hashes, and gives each
+   * state its index. `space` generates the states, each of which is an array of at most `space.width` integers.
+   */
   constructor(space: Space, known: Fingerprints) {
     this.size = known.size
     this.unsatisfied = zeros(this.size)
@@ -49,6 +54,7 @@ export class WaitingStates implements Graph {
     }
 
     space.starts(queueIfNew)
+    // `pending.shift` copies the next state into this array, and returns its index.
     const state = new Int32Array(space.width)
     while (pending.size > 0) {
       const index = pending.shift(state)
@@ -57,6 +63,7 @@ export class WaitingStates implements Graph {
       this.unsatisfied[index] = unsatisfied
       this.firstEdges[index] = this.targets.length
 
+      // Every successor must be visited, but edges are recorded only if this state is still waiting.
       space.successors(state, (next, event) => {
         const target = queueIfNew(next)
         if (unsatisfied === 0) return
@@ -77,7 +84,7 @@ export class WaitingStates implements Graph {
     return ((this.unsatisfied[state] ?? 0) & (1 << property)) !== 0
   }
 
-  /** The events that must not be postponed forever in this state, such as the delivery of a message. */
+  /** The events that are due in this waiting state. */
   due(state: number): readonly number[] {
     return this.dueLists.value(this.dueListIds[state] ?? 0)
   }

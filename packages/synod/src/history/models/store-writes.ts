@@ -2,7 +2,12 @@ import type { Change } from '../history.ts'
 import type { StoreOperation, StoreRequest, StoreResponse, StoreResult } from './store-operations.ts'
 import { contains } from './store-keys.ts'
 
-// Tells which requests of the `store` model can write, what they can have written, and which responses show a write.
+// The `store` model specifies an etcd-like key-value store for the linearizability checker. This file tells which of
+// its requests can write, what they can have written, and which responses show a write.
+//
+// A _request_ is a get, put, delete or transaction. If it changes any keys, it creates one revision with those changes.
+// The model has three further _operations_: `compact`, and `observe` and `within`, which come from no client. The
+// checker derives those two from the history.
 
 /** Whether the result shows that its operation created a revision. */
 export function hasWritten(result: StoreResult): boolean {
@@ -51,6 +56,7 @@ function canCauseChange(request: StoreRequest, change: Change): boolean {
     case 'put':
       return change.type === 'put' && change.key === request.key && change.value === request.value
     case 'delete':
+      // The deleted key must be the request's `key`, or lie in its range from `key` up to `end`.
       return change.type === 'delete' && contains(request.key, request.end, change.key)
     case 'txn':
       return [...request.success, ...request.failure].some((nested) => canCauseChange(nested, change))

@@ -28,7 +28,8 @@ export const watchedChecks: readonly string[] = [noRequestLoop, paymentsAreKept,
  *
  * - The node does not request the same blocks in a loop.
  * - It keeps the payments that it has accepted. `poolMax` is the capacity of its pool of pending payments.
- * - It reports each change of its chain, by calling `env.adopt`.
+ * - It reports each change of its chain, by calling `env.adopt(kept, commands)`. That means that the first `kept`
+ *   blocks stay, and that the rest is replaced by one new block for each command.
  */
 export function watchedNode<P extends Payable<Message, Durable>, Message extends TypedMessage, Durable>(
   env: ChainEnvironment<Message, Durable>,
@@ -36,6 +37,7 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   poolMax: number,
   run: Checks,
 ): P {
+  // One watch for each check. It is told of the node's actions, and returns the text of a violation or undefined.
   const requests = new RequestWatch()
   const payments = new PaymentWatch(poolMax)
   const adoptions = new AdoptionWatch()
@@ -59,6 +61,7 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
       env.adopt(kept, commands)
     },
   }
+  // `overlay` gives an environment that behaves like `env`, except for those two methods.
   const node = make(overlay(env, outputs))
 
   // Intercept the inputs. A node's head is the last block of its chain, `state.applied`. A peer announces its own head
@@ -82,6 +85,7 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   return node
 }
 
+/** Whether the message is a request for blocks. */
 function isAsk(message: TypedMessage): message is Ask {
   return message.type === 'ask'
 }

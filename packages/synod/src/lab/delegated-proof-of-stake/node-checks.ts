@@ -28,6 +28,7 @@ function signedIsStored(liars: readonly NodeId[]): Invariant<Node> {
       const newBlocksOf = trackNewBlocks()
 
       return (node, nodes) => {
+        // The blocks in this node's tree that no earlier check has seen, on any node.
         const blocks = newBlocksOf(node)
 
         // The node's `choices` hold the latest vote that it has received from each other node.
@@ -52,8 +53,11 @@ function remembersVote({ choices }: DelegatedProofOfStakeState, { holder, sequen
 }
 
 /**
- * Whether a producer's disk has all that it must know about a block that it has signed: the block itself, that the slot
- * is used up, the height up to which it has confirmed, and its lock.
+ * Whether a producer's disk has all that it must know about a block that it has signed:
+ *
+ * - The block itself, and that its slot is used up (`producedSlots`).
+ * - That it has produced a block at this height or a greater one (`produced.height`).
+ * - A lock that is at least as high as the block's. A lock is a pair of a term and a height, compared in that order.
  */
 function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): boolean {
   const entry = durable.tree.entries[block.id]
@@ -67,12 +71,14 @@ function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): bool
  * Whether all of these nodes take part in the chain, as they must once the faults have ended. Each node's latest vote
  * must have taken effect, and each node that is in the schedule must have produced a block in the last round.
  */
-export function haveAllTakenPart(core: readonly Node[]): boolean {
-  return core.every(({ id, state }) => {
+export function haveAllTakenPart(nodes: readonly Node[]): boolean {
+  return nodes.every(({ id, state }) => {
     const head = headOf(state)
+    // `next` is a schedule that has been elected, but has not begun yet.
     const isElectionPending = head.next !== undefined
     const isVoteInChain = head.choices[id]?.sequence === state.choices[id]?.sequence
 
+    // The blocks from the head back, one for each producer in the schedule.
     const lastRound = ancestry(state, head, head.height - head.schedule.length)
     const hasProduced = lastRound.some(({ block }) => block.producer === id)
     return !isElectionPending && isVoteInChain && (hasProduced || !head.schedule.includes(id))

@@ -22,8 +22,13 @@ import {
 type Model = System<MultiPaxos, MultiPaxosEnvironment, EnginePast>
 
 /**
- * The bounds from which each test starts. Most numbers limit how often something happens in one run. `alpha` is the
- * number of slots that may be open at once, and with `lateDisk` a sync completes in a step of its own.
+ * The bounds from which each test starts. Most numbers limit how often something happens in one run. The others are:
+ *
+ * - `ballots`: the highest ballot that a server may start.
+ * - `rounds`: the rounds of heartbeats for each leader.
+ * - `alpha`: the number of slots that may be open at once.
+ * - `canvass`: whether a candidate first asks for support, as in Raft's Pre-Vote.
+ * - `lateDisk`: whether a sync completes in a step of its own.
  */
 const small: MultiPaxosBounds = {
   servers: 3,
@@ -40,7 +45,10 @@ const small: MultiPaxosBounds = {
   lateDisk: false,
 }
 
-/** In these instances, dropping the irrelevant messages saves no state. */
+/**
+ * The search _prunes_ irrelevant messages, which can no longer have an effect. That usually leaves fewer states to
+ * visit, but not within these bounds.
+ */
 const withoutSavings: readonly Partial<MultiPaxosBounds>[] = [
   { ballots: 2, transfers: 1 },
   { servers: 2, rounds: 2, proposals: 1 },
@@ -61,9 +69,10 @@ const modelOf = (bounds: Partial<MultiPaxosBounds>): Model => multiPaxosModel({ 
 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
-    // This searches twice, with and without the messages that can no longer have an effect, and compares the results.
+    // This searches twice, with and without pruning, and compares the results.
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
 
+    // `findings` also lists the desirable states that the search has reached. They show that it was not trivial.
     expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'a slot is decided']),
     )

@@ -7,7 +7,8 @@ import type { StorageMachine, StorageOptions } from '../storage.ts'
 // The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. This file adapts it to
 // `StorageMachine`, the interface through which a member opens every kind of machine.
 //
-// Version 0 is a machine that declares no version. Later versions are defined with `versioned`.
+// Version 0 is a machine that declares no version. Later versions are defined with `versioned`. A `Definition` has one
+// version's functions, such as `apply`, and `migrate`, which converts the state of the previous version.
 
 /** The name under which stored data identifies the state of a plain machine. */
 export const plainKind = 'plain'
@@ -25,10 +26,12 @@ export class PlainMachine implements StorageMachine<unknown, unknown, unknown, u
     this.versions = definitions.map(({ version }) => version)
   }
 
+  /** The source text of a version, from which a member notices that its code has changed since its last start. */
   sourceOf(version: number): string {
     return this.definitions.find((definition) => definition.version === version)?.source ?? ''
   }
 
+  /** The source text of the migration to a version. The cluster does not switch while voters have different texts. */
   migrationOf(version: number): string | undefined {
     return version === 0 ? undefined : this.definitions.find((definition) => definition.version === version)?.migration
   }
@@ -37,7 +40,10 @@ export class PlainMachine implements StorageMachine<unknown, unknown, unknown, u
     return plainKind
   }
 
-  /** Outside a cluster there are no agreed `rules`, so `standaloneRules` apply. */
+  /**
+   * Creates the storage that holds one member's state. `rules` says which of Synod's newer behaviors the cluster has
+   * enabled. Outside a cluster, `standaloneRules` apply.
+   */
   open({ checksum, rules = standaloneRules }: StorageOptions): PlainStorage {
     return new PlainStorage(this.definitions, checksum, rules)
   }

@@ -16,7 +16,9 @@ const frozenLengthMax = 1000
 export function isPlainAfter(value: unknown, before: unknown, isSealing = false, depth = 0): boolean {
   if (isSealing && (value === undefined || Object.is(value, -0))) return false
   if (value === before) return true
+  // A primitive has no parts to skip, so it gets the general check, without a limit on its length.
   if (typeof value !== 'object' || value === null) return isShortPlain(value, Infinity)
+  // Nesting this deep is taken for a cycle.
   if (depth > depthMax) return false
 
   if (Array.isArray(value)) return isPlainArrayAfter(value, before, isSealing, depth)
@@ -25,6 +27,7 @@ export function isPlainAfter(value: unknown, before: unknown, isSealing = false,
   const old = (typeof before === 'object' && before !== null ? before : {}) as Readonly<Record<string, unknown>>
   for (const name of Object.keys(value)) {
     const field = value[name]
+    // JSON omits an undefined field. That is tolerated unless the value is being sealed.
     if (field === undefined && !isSealing) continue
     if (!isPlainAfter(field, old[name], isSealing, depth + 1)) return false
   }
@@ -37,7 +40,8 @@ function isPlainArrayAfter(value: readonly unknown[], before: unknown, isSealing
   const old: readonly unknown[] = Array.isArray(before) ? before : []
 
   // Look for each element in two places. If one range of elements was removed or inserted, those before the range still
-  // have their old index, and those after it have all shifted by the change in length.
+  // have their old index, and those after it have all shifted by the change in length. For example, if [a, b, c, d]
+  // becomes [a, c, d], the shift is 1: a is at `old[i]`, and c and d are at `old[i + 1]`.
   const shift = old.length - value.length
   for (let i = 0; i < value.length; i++) {
     const item = value[i]

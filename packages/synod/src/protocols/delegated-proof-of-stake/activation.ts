@@ -14,6 +14,9 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // - `options.safeElectionsFrom` is what the operator asks for, if anything.
 // - `state.safeElectionsFrom` is the slot in force. The blocks do not show it, so the journal stores it in a `rules`
 //   record. It is undefined if the journal has no such record, as when an earlier release wrote the journal.
+//
+// A node keeps all known blocks in `chain.tree`. Each `Entry` there has a block and its `Branch`, the state that
+// follows from the blocks up to it, such as the elected producers. A block is "decided" once it is irreversible.
 
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
 export const noActivation: number = Number.MAX_SAFE_INTEGER
@@ -42,6 +45,7 @@ export function checkActivationSlot(options: DelegatedProofOfStakeOptions): void
 
   const slot = options.safeElectionsFrom
   if (slot === undefined || slot === Infinity) return
+  // A slot lasts for `blockInterval` milliseconds.
   if (Number.isSafeInteger(slot) && slot >= 0 && slot * options.blockInterval < centuryMs) return
 
   const given = typeof slot === 'number' ? slot : JSON.stringify(slot)
@@ -83,7 +87,8 @@ export function changeRules(node: Node, wanted: number): void {
     .byArrival()
     .filter(({ block, height }) => height > 0 && block.slot >= Math.min(stored, wanted))
   for (const { block, height, arrival } of affected) {
-    // Parents come first. If the parent has just been dropped, the block has no branch, and is dropped too.
+    // Compute the block's branch again, under the new rules. The result is undefined if the block is now invalid, or if
+    // its parent is gone. Parents arrive before their children, so this loop has already dropped an invalid parent.
     const parent = chain.tree.get(block.parent)
     const branch = parent && extendBranch(node, parent, block)
 
@@ -94,15 +99,16 @@ export function changeRules(node: Node, wanted: number): void {
     else if (isDecided) throw contradictionError(node, block.slot, stored)
     else chain.tree.forget([block.id])
   }
+  // Remove the dropped blocks from the list of blocks that are not known to be final.
   state.open = state.open.filter((id) => chain.tree.get(id) !== undefined)
 
   renewLock(node)
 }
 
 /**
- * By signing a block, a producer promises never to build on a branch that is less far on its way to finality. That
- * progress is measured by the block's `term`, and then by the height up to which blocks are `proposed` (confirmed by a
- * quorum). The producer's "lock" is the highest such promise that it has made.
+ * By signing a block, a producer promises never to build on a branch that ranks lower than that block. Branches are
+ * ranked by their `term`, which rises when new producers take office, and then by the height up to which their blocks
+ * are `proposed` (confirmed by a quorum). The producer's "lock" is the highest rank that it has promised.
  *
  * If the lock came from a block that has just been dropped, no branch might ever reach it, and the producer would stop
  * for good. So this computes the lock again, from the node's own blocks that remain.

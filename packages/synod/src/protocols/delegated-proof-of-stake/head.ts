@@ -11,8 +11,16 @@ import { rankOf } from './branch.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 import { forgetIrreversibleChoices } from './voting.ts'
 
-// The fork choice: which branch a node follows. A block is "irreversible" once it is final, and only branches that
-// contain the last irreversible block are considered. `rankOf` gives the values by which they are compared.
+// The fork choice: which branch a node follows. The last block of that branch is the node's "head", and `chain.at`
+// returns the ID of the branch's block at a height. An `Entry` is a block in the tree, with the state of its branch.
+//
+// A block is "irreversible" once it is final. `state.irreversible` is the ID of the last such block, and only branches
+// that contain it are considered. They are compared by the values of `rankOf`, in this order:
+//
+// 1. `term`, which rises when newly elected producers take office.
+// 2. `proposed`, the height up to which a quorum of producers has confirmed the branch.
+// 3. `irreversible`, the height up to which the branch's own blocks prove it final.
+// 4. `height`, the length of the branch.
 
 /** Switches to the best branch among all blocks, and decides what it proves irreversible. */
 export function followBestBranch(node: Node): void {
@@ -32,13 +40,15 @@ export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
     if (compareBranches(rankOf(entry), rankOf(best)) > 0 && containsIrreversible(node, entry)) best = entry
   }
 
-  // `followBest` tries to make our answer the head, and asks again until that succeeds. If the ledger rejects a block
-  // of the branch, the branch leaves the tree, and we must search all the remaining blocks.
+  // `followBest` moves the head to the block that the callback returns, and repeats that until the callback returns the
+  // head. A move applies the branch's transactions. If one is invalid, `best` leaves the tree, and the next call of the
+  // callback must search all the remaining blocks.
   const { id } = best.block
   followBest(node, () => (chain.tree.get(id) === undefined ? bestOfAll(node) : id))
   decideIrreversible(node)
 }
 
+/** Returns the best of all descendants of the last irreversible block, or that block itself if it has none. */
 function bestOfAll(node: Node): BlockId {
   const root = node.state.irreversible
 
@@ -47,6 +57,7 @@ function bestOfAll(node: Node): BlockId {
     const { height, term, proposed, irreversible } = rankOf(entry)
     return { id, parent, arrival: entry.arrival, height, term, proposed, irreversible }
   })
+  // Despite its name, this compares the whole rank. Of equal blocks, the one that arrived first wins.
   return longestAboveIrreversible(blocks, root)
 }
 
@@ -72,6 +83,8 @@ function decideIrreversible(node: Node): void {
   if (provenHeight <= decidedHeight) return
 
   state.irreversible = present(chain.at(provenHeight), 'the chain has a block at each height')
+  // Report the blocks as decided, and prune the branches that conflict with them.
   finalize(node, state.irreversible)
+  // The stakeholders' votes ("choices") in those blocks are no longer pending.
   forgetIrreversibleChoices(node)
 }

@@ -19,6 +19,8 @@ import {
 import type { Accepted, Ballot, Durable, Message, Placed, Proposal, Repair } from './messages.ts'
 import { isLarge } from './promises.ts'
 
+// messages.ts describes each message and record, and the meaning of its fields. This file only fixes their encoding.
+
 // These tags are part of the wire and disk formats, so they are never reused. They start after Raft's tags, so that a
 // member running the wrong engine rejects a message instead of misreading it.
 const messageTags = {
@@ -39,8 +41,14 @@ const messageTags = {
 const recordTags = { hard: 33, accepted: 34, snapshot: 35, checkpoint: 36, repairing: 37, repaired: 38 } as const
 
 /**
- * The smallest encoded size of each kind of list item, in bytes. `readList` uses it to reject a list that claims more
- * items than the input can hold.
+ * A lower bound on the encoded size of each kind of list item, in bytes. `readList` uses it to reject a list that
+ * claims more items than the input can hold.
+ *
+ * A slot number is a `u53`, which takes 8 bytes. A ballot takes at least 12, and a value (a log entry) at least 9:
+ *
+ * - `proposal` is a slot and a value.
+ * - `accepted` is a ballot and a value.
+ * - `placed` is a slot, a ballot and a value. That makes 29, so its bound is lower than it could be.
  */
 const bytesMin = { slot: 8, proposal: 17, accepted: 21, placed: 25 } as const
 
@@ -200,6 +208,7 @@ function readMessage(input: Reader): Message {
   }
 }
 
+/** Every record begins with the member's "hard state": its promise and its decided slot. A `hard` record ends there. */
 function writeRecord(record: Durable, out: Writer): void {
   out.u8(recordTags[record.type])
   writeBallot(record.promised, out)
@@ -259,7 +268,7 @@ function readRecord(input: Reader): Durable {
   }
 }
 
-// The parts that several messages and records share. messages.ts describes their fields.
+// The parts that several messages and records share.
 
 function writeBallot({ round, id }: Ballot, out: Writer): void {
   out.u53(round)

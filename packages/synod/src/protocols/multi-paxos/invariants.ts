@@ -18,7 +18,8 @@ import type { MultiPaxosState } from './state.ts'
 //
 // A slot's _electorate_ is the set of voters whose majority chooses its value. A membership that is chosen in slot i
 // becomes the electorate from slot i + α on, where α is the option `alpha`. A member's `repair` is set while it has
-// lost journal records and not yet recovered them from its peers.
+// lost journal records and not yet recovered them from its peers. `promised` is the highest ballot that a member has
+// promised, which on a leader is its own ballot.
 
 /** One member as the invariants see it. */
 export interface MultiPaxosNode {
@@ -227,6 +228,7 @@ export const oneValueASlot: Invariant<MultiPaxosNode> = {
 export const monotonicity: Invariant<MultiPaxosNode> = {
   name: 'monotonicity',
   watch: () => {
+    // Each member as of its previous event. `durable` is its promise on disk, and `promised` the one in memory.
     const seen = new Map<NodeId, { incarnation: number; durable: Ballot; promised: Ballot; decided: Index }>()
     return ({ id, state, durable, incarnation }) => {
       const before = seen.get(id)
@@ -257,13 +259,15 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
     // The last slot that was checked, on any leader.
     let lastChecked = 0
     let lastDecidedAnywhere = 0
-    const seen = new Set<NodeId>()
+    const seenNodes = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
-      // The votes are counted more strictly for a slot that no member had decided before this event (`countsAsHolder`).
-      // On the first sight of a node, that is unknown, because the model checker shows each state without its history.
-      // `Infinity` then treats every slot as already decided elsewhere.
-      const decidedBefore = seen.has(id) ? lastDecidedAnywhere : Infinity
-      seen.add(id)
+      // `decidedBefore` is the last slot that any member had decided before this event. For later slots, the votes are
+      // counted more strictly (see `countsAsHolder`).
+      //
+      // The model checker shows each state without its history. So when a node is seen for the first time, it is
+      // unknown what was decided before, and `Infinity` selects the lenient count for every slot.
+      const decidedBefore = seenNodes.has(id) ? lastDecidedAnywhere : Infinity
+      seenNodes.add(id)
       lastDecidedAnywhere = Math.max(lastDecidedAnywhere, state.decided)
 
       if (state.role !== 'leader' || state.decided <= lastChecked) return undefined
@@ -324,16 +328,17 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
     // Each member's latest promise, and the last slot that this promise omits.
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
-      const last = omitted.get(id)
       // Note each new promise. The model checker shows each state without its history, so on the first sight of a node,
       // it is unknown what the node had decided when it promised. Assume that the promise omits nothing.
-      if (last === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
-      else if (!isSame(last.ballot, state.promised)) omitted.set(id, { ballot: state.promised, through: state.decided })
+      const lastPromise = omitted.get(id)
+      if (lastPromise === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
+      else if (!isSame(lastPromise.ballot, state.promised))
+        omitted.set(id, { ballot: state.promised, through: state.decided })
 
       // Check each leader once per ballot.
       if (state.role !== 'leader') return undefined
-      const before = ledBallots.get(id)
-      if (before !== undefined && isSame(before, state.promised)) return undefined
+      const checkedBallot = ledBallots.get(id)
+      if (checkedBallot !== undefined && isSame(checkedBallot, state.promised)) return undefined
       ledBallots.set(id, state.promised)
 
       // The leader must have decided what the promises omit. It counts a promise once all its parts have arrived.
@@ -360,6 +365,7 @@ function checkQuorumOfPromises(
     durable.repair !== undefined || !isLower(durable.promised, state.promised)
   const promisers = nodes.filter((node) => hasPromised(node)).map((node) => node.id)
 
+  // The leader may propose in the α slots after its last decided one, so it needs the electorates of all of those.
   const withoutQuorum = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promisers))
   if (withoutQuorum === undefined) return undefined
   return `${leader} leads ${ballotText(state.promised)} with promises from ${promisers.join(', ')}, which is not a quorum of ${withoutQuorum.voters.join(', ')}`

@@ -11,11 +11,12 @@ import { initialState } from './state.ts'
 //
 // The tests restore hand-written records. A _head_ is the checkpoint that begins a journal segment, and says where the
 // log ended. `at(index, term)` is an entry's position, and `hardState(term)` is the term and vote that every record
-// has.
+// has. A `snapshot` record also discards the log up to its position `through`.
 
 /**
- * What a member records once it has found that its log is lost, and has to get the entries up to `through` again. The
- * other fields say that it still knows its term and vote, and waits for no peer's report.
+ * The state of a _repair_, which a member records once it has found that its log is lost. It has to get the entries up
+ * to `through` again. The other fields do not matter here: they say that it still knows its term and vote, and waits
+ * for no peer's report.
  */
 const repairThrough = (through: number) => ({
   through,
@@ -48,8 +49,8 @@ test('a log that is rebuilt from index 1 begins with the membership in its first
   ] as const)
     restore(state, record)
 
-  // The next start decides both entries again. If the log began with the newest membership, entry 1 would seem to
-  // remove d.
+  // The commit index is 0, so the next start applies both entries again. If the log still began with the newest
+  // membership, entry 1 would then seem to remove d.
   expect(state).toMatchObject({ repair: undefined, commitIndex: 0 })
   expect(membershipAt(state, 0)).toEqual(first)
 })
@@ -60,7 +61,8 @@ describe("a log that begins before its segment's head", () => {
   //   index       6        7      8
   //   entry       command  joint  final
   //
-  // The head knows only the final membership. So only a snapshot can tell which one was in effect before entry 7.
+  // Entries 7 and 8 replace b and c with d and e, by joint consensus. The head knows only the final membership. So only
+  // a snapshot can tell which one was in effect before entry 7.
   const before = simpleMembership(['a', 'b', 'c'])
   const joint = { ...simpleMembership(['a', 'd', 'e']), outgoing: before.voters }
   const final = simpleMembership(['a', 'd', 'e'])
@@ -70,6 +72,7 @@ describe("a log that begins before its segment's head", () => {
     { index: 7, membership: joint },
     { index: 8, membership: final },
   ]
+  // An unknown membership is represented by an empty one.
   const unknown = simpleMembership([])
 
   test.each([
@@ -88,10 +91,11 @@ describe("a log that begins before its segment's head", () => {
     restore(state, newHead)
     restore(state, { type: 'entries', ...hardState(2), prevIndex: 5, prevTerm: 2, entries: queued })
     restore(state, { type: 'snapshot', ...hardState(2), snapshot, through: at(5, 2) })
-    // So far, the membership at the start of the log is unknown. With the head's, d and e would seem initial members.
+    // So far, the membership at the start of the log is unknown. It would be wrong to use the head's membership there,
+    // because d and e would then seem to have been members from the start.
     expect(membershipAt(state, state.commitIndex)).toEqual(unknown)
 
-    // The engine does this when it starts.
+    // The engine calls this after the last record. It takes the first membership from the snapshot, if that fits.
     connectLogToSnapshot(state)
 
     expect(state.memberships).toEqual([{ index: 0, membership: first }, ...inQueuedEntries])

@@ -23,6 +23,7 @@ import type { Progress } from './state.ts'
  * also reveals the loss.
  */
 export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Progress, respondedRound: number): boolean {
+  // `inflight` has the unacknowledged appends, oldest first, each with the round in which it was sent.
   const oldest = progress.inflight[0]
   if (oldest === undefined) return false
 
@@ -40,8 +41,9 @@ export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Prog
  * Whether the heartbeat of `round` may have arrived before the append. Heartbeats are urgent messages, so they overtake
  * appends that are queued on a slow link.
  *
- * It is not enough to check the link now: it may have drained while the response waited for the follower's disk.
- * `overtakingRound` therefore remembers the last round that began while appends were queued.
+ * `isInTransit` says whether appends are on the link right now. That is not enough, because the link may have drained
+ * while the response waited for the follower's disk. `overtakingRound` therefore remembers the last round that began
+ * while appends were queued.
  */
 function mayHaveOvertaken(raft: RaftContext, follower: NodeId, progress: Progress, round: number): boolean {
   return isInTransit(raft.env, follower) || round <= (progress.overtakingRound ?? 0)

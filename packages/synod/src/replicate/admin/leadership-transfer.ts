@@ -12,7 +12,12 @@ import type { Replica } from '../replica.ts'
 /** How many election timeouts a transfer may take. The engine gives up after one, and an election may follow. */
 const electionTimeoutsMax = 5
 
-/** Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success. */
+/**
+ * Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success,
+ * `Rejected` if no transfer has begun, and `Unknown` if one may still succeed.
+ *
+ * `member` handles the log and the peers. `local` is the asynchronous interface to that same member.
+ */
 export async function transferLeadership(
   { local, member }: Replica,
   to: NodeId | undefined,
@@ -34,7 +39,8 @@ export async function transferLeadership(
   if (to !== undefined && !membership.voters.includes(to))
     return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
 
-  // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
+  // `call` runs the function inside the member, and returns the value that it passes to `settle`. If the member stops
+  // meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
   const hasBegun = await local.call<boolean>((settle) => settle(member.transfer(to)))
   if (hasBegun === false) return new Rejected(whyNoSuccessor(member, to), { code: 'no-voters' })
 

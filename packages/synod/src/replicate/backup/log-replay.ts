@@ -19,6 +19,9 @@ import { reportingErrors } from './backup-file.ts'
 import type { StoppedMember } from './stopped-member.ts'
 
 // The main step of `backupFromDirectory`: rebuilding a stopped member's state from its snapshot and its log.
+//
+// The _machine_ is the user's state machine, together with Synod's own replicated state. Where a running member would
+// _halt_, which means stop because of a fatal error, the recovery notes the reason and throws at its next check.
 
 /** The result of `backupFromDirectory`. */
 export interface DirectoryBackup {
@@ -68,6 +71,7 @@ export class Recovery {
     this.protocol = protocol
     this.diskId = diskId
 
+    // The guard compares `code.sums`, the checksums of the machine's source, to see whether `apply` has changed.
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
     const contradicted = (message: string): void => halt({ code: 'diverged', message })
     this.guard = new OutcomeGuard({ self, ports, isByzantine, code: code.sums, halt, contradicted })
@@ -75,6 +79,8 @@ export class Recovery {
 
     const options = { directory: copy, isByzantine, checksum: nativeChecksum }
     const { guard, filter } = this
+    // As in a running member, `verifyBatch` checks the signatures of PBFT clients, and `withInputs` gives each command
+    // its original time and random values.
     const verifyBatch = batchVerifier(cluster)
     try {
       this.machine = new ReplicatedMachine({ code, options, guard, filter, verifyBatch, withInputs, halt, enter })
@@ -99,7 +105,8 @@ export class Recovery {
         `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
       )
 
-    // A member that diverges saves its state in a separate file. If that is newer than the snapshot, start from there.
+    // A member whose state has diverged from the others' saves it in a separate file. If that is newer than the
+    // snapshot, start from there. `loadedIndex` is the last log index that the machine's state now includes.
     const loadedIndex = await loadKeptState(data, log.snapshotIndex, this.install)
 
     // As in a normal start, the guard reads its file, and then learns how many commands the loaded state contains and
@@ -111,6 +118,7 @@ export class Recovery {
     await this.replay(log, loadedIndex)
     this.throwIfHalted()
 
+    // `log.commands` has one element for each entry after the snapshot, even for an entry without a command.
     const lastIndex = log.snapshotIndex + log.commands.length
     const committedIndex = log.decided
     const uncommittedEntries = lastIndex - committedIndex
@@ -138,6 +146,8 @@ export class Recovery {
     // The engine only reads the journal and never runs, so it gets placeholder settings.
     const settings = neverStarted({ digest: nativeDigest })
 
+    // `salvageMember` reads whatever is intact in the directory. It calls this to create the engine, which is kept here
+    // because the guard and the filter later need its status and its memberships.
     const createEngine = (env: Parameters<typeof create>[0]): ReturnType<typeof create> => {
       const engine = create(env, settings)
       this.engine = engine
@@ -162,6 +172,7 @@ export class Recovery {
     const noWaitingCallers = undefined
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
+      // `applyInSteps` takes the entry's first step, and `proceed` each further one. Both return true if more remain.
       let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, control)
 
       // Pause if the machine has stopped within the entry, or if the entry has used up the slice.
@@ -179,6 +190,7 @@ export class Recovery {
   private announceAsDecided(entries: readonly Entry[]): void {
     const { guard, engine, filter } = this
     for (const { index, origin, bytes } of entries) {
+      // Notes are messages between members that travel in the log. They carry the votes on the commands' outcomes.
       for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
       if (engine !== undefined && isByzantineEngine(engine)) filter?.decided(index, origin, engine.membershipAt(index))
     }

@@ -5,7 +5,12 @@ import { Queue } from './queue.ts'
 const inFlightMax = 5000
 const bytesInFlightMax = 32 * 1024 * 1024
 
-/** Counts the commands that a `Proposer` has sent, until each is _retired_: it will never be sent again. */
+/**
+ * Counts the commands that a member's `Proposer` has sent, until each is _retired_: it will never be sent again.
+ *
+ * Each command has a sequence number within a _session_. The cluster remembers the outcomes of a session's commands,
+ * and so recognizes one that is sent again.
+ */
 export class CommandsInFlight {
   count = 0
   private bytes = 0
@@ -21,8 +26,8 @@ export class CommandsInFlight {
   }
 
   /**
-   * Returns a sequence number below which the session has no command in flight. If the oldest command belongs to
-   * another session, which has expired, 1 is a safe value.
+   * Returns a sequence number below which the session has no command in flight, so that the cluster may forget those
+   * outcomes. If the oldest command belongs to an earlier, expired session, this returns 1, and nothing is forgotten.
    */
   lowestSequenceIn(session: number): number {
     const { oldest } = this

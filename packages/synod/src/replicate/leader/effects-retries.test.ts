@@ -3,8 +3,13 @@ import { fail, hang, leaderWith } from '../../../test/fixtures/replicate/effects
 import { Rejected } from '../../core/index.ts'
 import type { Perform } from './effects.ts'
 
-// Checks how a leader retries and reports an effect that fails or exceeds its timeout, and how it retries the record
-// that an effect is done. The leader runs in manual time: `time.runUntil` takes the milliseconds since the start.
+// An _effect_ is an action outside the cluster that a command has asked for, such as sending a mail. The leader calls
+// the user's `perform` for it, and then `submit`, which records in the log that it is done. These tests check what the
+// leader does if either step fails, or if `perform` exceeds its timeout.
+//
+// `leaderWith` starts a leader with the given effects, whose IDs count from 1. It returns the effects that are still
+// `pending`, and the `events` that it has reported. `time.runUntil` takes the milliseconds since the start. `fail`
+// throws a `SyntaxError`, and `hang` never returns.
 
 test('a leader whose disk is full pauses before it records an effect again, and does not repeat the effect', async () => {
   const diskFull = new Rejected('the disk is full', { code: 'no-space' })
@@ -70,6 +75,7 @@ test('an effect that hangs is reported, and lets the others run after its timeou
 
   const { events, pending } = await runFor(30, hangDespiteAbort)
 
+  // This is reported after 10 s in which effect 1 has occupied the only place, while one other effect was waiting.
   expect(events).toEqual([{ type: 'effects-blocked', ids: [1], waiting: 1 }])
   // The first call of the hanging effect has timed out, and a second call is still running.
   expect(abortSignals.map(({ reason }) => reason?.name)).toEqual(['TimeoutError', undefined])

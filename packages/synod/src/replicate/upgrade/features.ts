@@ -48,8 +48,9 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     levelSupport.feature,
     ...consentFeaturesUpTo(consentedLevel),
 
-    // The versions of the machine, how each stores its state, and their migrations. `reservedVersion` is not a real
-    // version: listing it is how a member shows that it knows about cluster levels.
+    // The versions of the machine, how each stores its state, and their migrations. No real machine has the version
+    // `reservedVersion`. A raise of the cluster level is disguised as a switch to that version, so that early builds,
+    // which know nothing of levels, stop when it happens (see level-support.ts).
     versionsFeature([...versions, reservedVersion]),
     ...kindFeatures(code.kinds),
     ...migrationFeatures(code),
@@ -60,7 +61,8 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     runtimePrefix + runtime,
     ...code.versions.map((version) => codePrefix(version) + String(code.sums[version])),
 
-    // What the leader needs to know about this member's options and commands.
+    // What the leader needs to know: how long this member keeps idempotency keys, which commands each version has, and
+    // whether commands run on the leader first.
     retentionFeature(keyRetention),
     ...code.versions.map((version) => commandsFeature(code, version)),
     ...(handlersOf(code.machine)?.runsOnLeader === true ? [leaderExecutionFeature] : []),
@@ -71,6 +73,7 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
 const membersLackingEach = perMembership((membership) => {
   const without = (feature: string): NodeId[] =>
     membersOf(membership).filter((member) => {
+      // `contacts` has each member's metadata.
       const { disk, features } = readContact(membership.contacts[member])
       // A member publishes the ID of its disk when it first starts.
       const hasStarted = disk !== undefined

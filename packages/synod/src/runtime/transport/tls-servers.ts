@@ -31,6 +31,7 @@ export class TlsServers {
       ...keepAlive,
       ...tls.options(),
       requestCert: true,
+      // With `trustsAnybody`, connections are only encrypted, and no certificate is verified.
       rejectUnauthorized: tls.trustsAnybody !== true,
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
@@ -61,7 +62,10 @@ export class TlsServers {
     for (const socket of this.handshakes.values()) socket.destroy()
   }
 
-  /** Limits the number of handshakes in progress, because each costs memory and CPU time, and anybody can start one. */
+  /**
+   * Keeps the number of handshakes in progress within `strangersMax`, by aborting the oldest. Each costs memory and CPU
+   * time, and anybody can start one.
+   */
   private trackHandshake(socket: Socket): void {
     if (this.handshakes.size >= this.limits.strangersMax) {
       const [oldest] = this.handshakes.values()

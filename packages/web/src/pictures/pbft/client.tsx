@@ -26,10 +26,12 @@ export interface Client {
  * has the requests that replicas have accepted for it. Undefined if there is no client to draw.
  */
 export function clientAt(record: Recorded, at: number, { sequence, requests }: Progress): Client | undefined {
+  // `liars` are the Byzantine replicas. `plan.nodes` are the replicas with which the run began.
   const { members, liars, plan } = record
   const faultsTolerated = Math.floor(((plan?.nodes ?? members).length - 1) / 3)
 
   const requestExecutedBy = (id: NodeId): string | undefined => {
+    // `lastLookAt` returns a replica's visible state, or its last one if the replica is down.
     const state = lastLookAt(record, id, at) as PbftLook | undefined
     return state?.slots.find((slot) => slot.sequence === sequence)?.executed
   }
@@ -39,7 +41,8 @@ export function clientAt(record: Recorded, at: number, { sequence, requests }: P
     needed: faultsTolerated + 1,
   })
 
-  // Prefer a client whose request has got the sequence number. Requests that no client has made are left out.
+  // Prefer a client whose request has got the sequence number. `calls` are the requests that clients have made so far,
+  // and any other accepted request has no client to draw.
   const calls = record.calls.filter((call) => call.at <= at)
   const numberedRequests = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
   // A faulty primary may have given that number to several requests, so take the one with the most replies.
@@ -68,7 +71,11 @@ interface ClientLaneProps extends Pick<PictureProps, 'part' | 'record'> {
   readonly isRoomy: boolean
 }
 
-/** The client's line, the replies that reach it, and what it concludes. */
+/**
+ * The client's line, the replies that reach it, and what it concludes. All numbers are pixels. The line begins after
+ * the column of names, which is `namesWidth` wide. `part('client')` is the CSS class with which a lesson highlights the
+ * status box.
+ */
 export function ClientLane({
   record: { members },
   part,
@@ -85,7 +92,8 @@ export function ClientLane({
   const characterWidth = isRoomy ? 8 : 6.4
   const width = 12 + (status?.length ?? 0) * characterWidth
 
-  // The replies' arrows end side by side just below the status box, in the members' order.
+  // The replies' arrows end just below the status box, which reaches 11 pixels below the line. They are spread evenly
+  // over the column in the members' order, and shifted to the right by 0.3 of the distance between two of them.
   const endOf = (id: NodeId): Point => [
     left + ((right - left) * (members.indexOf(id) + 1.3)) / (members.length + 1),
     y + 12,
@@ -114,6 +122,7 @@ export function ClientLane({
 }
 
 function statusOf({ request, replies: { length }, needed }: Client): string {
+  // `fitted` shortens the text to a width in pixels.
   const name = `“${fitted(request, 70)}”`
   if (length === 0) return `${name} has no reply yet`
 

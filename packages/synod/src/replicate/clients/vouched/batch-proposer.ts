@@ -27,7 +27,9 @@ const lengthInFlightMax = 16 * 2 ** 20
  * A batch may safely enter the log twice. The client has numbered its batches, so each is still applied only once.
  */
 export class BatchProposer {
+  /** The parts of this member: `local` submits operations to the log, and `state` says what it can do right now. */
   private readonly replica: Replica
+  /** Calls `proposeWaiting` later: `soon` in a microtask, and `after` with a timer. */
   private readonly alarm: Alarm
   private readonly waiting = new Queue<Proposable>()
   private inFlight = 0
@@ -59,6 +61,7 @@ export class BatchProposer {
         if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)
       }
+      // The batch has been proposed, or is no longer wanted.
       this.waiting.shift()
     }
   }

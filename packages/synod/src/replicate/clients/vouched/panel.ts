@@ -46,6 +46,7 @@ export class Panel {
   private cluster: string | undefined
   private readonly options: PanelOptions
   private readonly onLinksChanged: () => void
+  /** For each address: its connection (`link`) if it has one, its latest `problem`, and when to connect again. */
   private readonly endpoints = new Map<string, Endpoint>()
   /** When the client began to need connections, or undefined while it is idle. */
   private busySince: number | undefined
@@ -60,7 +61,7 @@ export class Panel {
     for (const address of options.addresses) this.endpoints.set(address, newEndpoint())
   }
 
-  /** The connections that are ready for questions. */
+  /** The connections that are ready for questions: their member has completed the handshake with a welcome message. */
   get links(): Link[] {
     return [...this.endpoints.values()].flatMap(({ link, isWelcomed }) =>
       link !== undefined && isWelcomed ? link : [],
@@ -111,6 +112,7 @@ export class Panel {
     const onResponse = (text: string): void => {
       if (!asker.isWaiting()) return
 
+      // The result is undefined unless one of the voters has signed it.
       const answer = readAnswer(question, text, this.voters)
       if (answer === undefined) return onFailure(badSignatureError())
 
@@ -118,6 +120,7 @@ export class Panel {
       const cluster = this.cluster ?? answer.cluster
       if (answer.cluster !== cluster) return onFailure(wrongClusterError(answer.cluster, cluster))
 
+      // A valid answer clears the address's problem, and resets the pause that grows with each ended connection.
       if (endpoint !== undefined) {
         endpoint.problem = undefined
         endpoint.endedConnections = 0
@@ -134,8 +137,9 @@ export class Panel {
   }
 
   /**
-   * Switches to the cluster ID and the voters in an overview, on which f + 1 members must have agreed. The panel keeps
-   * all configured addresses, and adds the published addresses of voters that the configuration does not list.
+   * Switches to the cluster ID and the voters in an overview, which is the members' own description of their cluster.
+   * The caller must have received the same one from f + 1 members. The panel keeps all configured addresses, and adds
+   * the published addresses of voters that the configuration does not list.
    */
   adopt({ cluster, voters }: Overview): void {
     const wantedAddresses = new Set(this.options.addresses)

@@ -15,8 +15,10 @@ import {
 // snapshot, or by a repair after its disk has lost records.
 //
 // A command is identified by its sequence number. `commit(world, number)` proposes a command, and waits until all
-// running members have applied it.
+// running members have applied it. `range` includes both ends. `world.compact(id)` takes a snapshot on a member, and
+// discards the log entries that it covers.
 
+/** A follower misses entries that all its peers then discard, so it can catch up only by installing a snapshot. */
 export function proveSnapshotCatchUp(world: World): void {
   const id = present(others(world, awaitLeader(world))[0], 'a follower')
 
@@ -30,6 +32,7 @@ export function proveSnapshotCatchUp(world: World): void {
   assert(appliedCommands(world, id) === appliedCommands(world, awaitLeader(world)), "the state must match the leader's")
 }
 
+/** A member restarts with a snapshot, and with a log that overlaps the snapshot and continues after it. */
 export function proveRestartFromSnapshot(world: World): void {
   for (const sequence of range(1, 10)) commit(world, sequence)
   const entriesKept = 2
@@ -44,13 +47,14 @@ export function proveRestartFromSnapshot(world: World): void {
   for (const sequence of range(1, 16)) assert(hasApplied(world, 'a', sequence), 'a restart must lose no command')
 }
 
+/** A member that has lost records neither leads nor serves reads, until it has got them back from its peers. */
 export function proveRepair(world: World): void {
   for (const sequence of range(1, 10)) commit(world, sequence)
   const leader = awaitLeader(world)
   const id = present(others(world, leader)[0], 'a follower')
   const other = present(others(world, leader)[1], 'a follower')
 
-  // The follower loses all records but its first three.
+  // The follower loses all records but its first three. `unreadable` has the positions that a start cannot read.
   world.crash(id)
   const { journal, unreadable } = world.member(id)
   for (const position of range(3, journal.length - 1)) unreadable.add(position)
@@ -61,6 +65,7 @@ export function proveRepair(world: World): void {
   world.run(20 * electionTimeout)
 
   assert(world.engine(id).status.repairing && !world.engine(id).status.leading, 'the member must be under repair')
+  // `read` takes an ID for the read, and returns whether the member has accepted it.
   assert(!world.read(id, 1), 'a member under repair must reject reads')
 
   world.start(other)
