@@ -13,12 +13,13 @@ import { hostCheck, type CertificateCheck } from './name-checks.ts'
 // it, so that an application cannot connect as a member.
 //
 // A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. An application needs
-// only the client usage, whereas a member acts as both toward its peers. The first row that applies decides:
+// only the client usage, whereas a member acts as both toward its peers. There are three rules, of which the first that
+// applies decides:
 //
-//     Setup                                                           Another member's certificate needs
-//     A Byzantine engine, or our own certificate has a member name    the member's name
-//     A separate outgoing certificate, and `keepsClientsOut`          the member's host
-//     Anything else                                                   the member's host, and both usages
+// 1. If the engine is Byzantine, or our own certificate has a member name, a peer's certificate must have its name.
+// 2. If we have a separate certificate for outgoing connections, and the peer port refuses applications' certificates
+//    anyway (`keepsClientsOut`), a peer's certificate needs only the peer's host.
+// 3. Otherwise it needs the peer's host and both usages, which set it apart from an application's.
 
 /** The loaded certificates for connections between members, and the rules for accepting another member's. */
 interface PeerCredentials {
@@ -37,7 +38,10 @@ interface PeerCredentials {
   readonly acceptsOneUsage: boolean
 }
 
-/** Reads the certificates for connections between members, and checks that no client could pass for a member. */
+/**
+ * Reads the certificates for connections between members, and checks that no client could pass for a member. `clients`
+ * are the credentials of the client port. With `isRestart`, an expired certificate is only logged, and not refused.
+ */
 export function openPeerCredentials(
   config: ServerConfig,
   clients: Credentials | undefined,
@@ -46,8 +50,11 @@ export function openPeerCredentials(
 ): PeerCredentials {
   const settings = config.tls.peers
 
-  // Whether our own certificate has a name is known only once it is read, so `needsName` may turn true below. The check
-  // uses the current value each time. So after a start with a name, a reload refuses a certificate without one.
+  // `Credentials` runs `checkCertificate` when it is created, and again at each reload of its files. The order is:
+  //
+  // 1. The peer port's certificate is read. At that point, only a Byzantine engine requires a name.
+  // 2. If that certificate turns out to have a name, `needsName` becomes true.
+  // 3. Later checks see the new value, so they refuse an outgoing or reloaded certificate that has no name.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
 
@@ -58,7 +65,8 @@ export function openPeerCredentials(
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
   const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
 
-  // The second and third rows of the table. `outgoing` has the same CA and allowed names as the peer port.
+  // Choose between the second and third rules at the top of this file.
+  // `outgoing` has the same CA and allowed names as the peer port.
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) {
     mustHaveBothUsages(peers)
@@ -69,14 +77,15 @@ export function openPeerCredentials(
 }
 
 /**
- * Whether the peer port refuses clients' certificates whatever their extended key usage: because clients have a
- * separate CA, or because the port accepts only certain common names.
+ * Whether the peer port refuses clients' certificates whatever their usages: because clients have a separate CA, or
+ * because the port accepts only certain common names.
  */
 function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined): boolean {
   const clientCas = clients?.authorities ?? []
 
   // Whether a certificate from `clientCa` might also be trusted through `peerCa`.
   const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
+    // `isOf(certificate, ca)` holds if the certificate is the CA's own, or the CA has signed it.
     const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
     if (isSameOrIssuedByPeerCa) return true
 

@@ -6,6 +6,9 @@ import { rejected, withLedger, type machine } from '../fixtures/ledger.ts'
 // Goal: a member refuses client input that is malformed or too large, and a client bounds its calls in flight. Method:
 // one simulated member of a ledger, called through `connect()` and with raw lines of the client protocol. Its command
 // `add` appends an entry and returns its index, and the query `text(n)` returns a string of n characters.
+//
+// `withLedger('a', …)` runs a scenario with the single member a. `sendRaw` sends it a text on a new connection, and
+// returns what the member has sent back when the connection ends. `hello` is the line with which a client must begin.
 
 /** A valid line of the client protocol, for the command `add('raw')`. */
 const add = '{"type":"command","id":1,"name":"add","sequence":1,"lowest":1,"since":0}\t"raw"\n'
@@ -17,9 +20,10 @@ test('an HTTP request or a malformed message ends its connection, and applies no
       'does not speak': `POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\n${hello}${add}`,
       'must be a hello': add,
       'protocol version 2': hello.replace('"version":1', '"version":2') + add,
-      // A command's `sequence` must be less than 4,096 above its `lowest`.
+      // A command's number (`sequence`) must be less than 4,096 above that of the oldest unanswered one (`lowest`).
       'invalid fields': hello + add.replace('"sequence":1', '"sequence":5000'),
       'invalid JSON': `${hello}{\n${add}`,
+      // The first line may have at most 64 KiB.
       'too long': '{'.repeat(70_000),
     }
 

@@ -11,7 +11,8 @@ test('only a new member refuses to start without its mount, and one with data us
   const single = await SingleMember.create()
   const mount = join(single.folder, 'mount')
   const mountTarget = join(single.folder, 'exported')
-  // The mount is a link, which leads nowhere until its target is created below.
+  // `sideJobFlags` puts the log `a.log`, the audit log and the backups on the mount. The mount is a link, which leads
+  // nowhere until its target is created below.
   symlinkSync(mountTarget, mount)
 
   const firstStart = await single.start(sideJobFlags(mount)).ended()
@@ -34,6 +35,7 @@ test('only a new member refuses to start without its mount, and one with data us
 test('a member with data starts with an expired certificate, and loads its renewal', async () => {
   const single = await SingleMember.create()
   const authority = new TestAuthority()
+  // The validity is given in days from now.
   const expiredYesterday = authority.issue({ from: -3, to: -1 })
   const tls = single.tlsFlags(writePair(single.folder, 'server', expiredYesterday))
 
@@ -51,7 +53,8 @@ test('a member with data starts with an expired certificate, and loads its renew
   await member.said(/certificates reloaded/)
 })
 
-test('a missing token key ends a start with the code after which a supervisor tries again', async () => {
+// The file may appear later. systemd restarts the member after exit code 1, but not after 2, which means a usage error.
+test('a missing key file for --auth-token ends the start with exit code 1, so that a supervisor tries again', async () => {
   const single = await SingleMember.create()
 
   const ended = await single.start([`--auth-token=jwt,sign-method=HS256,priv-key=${single.folder}/key`]).ended()

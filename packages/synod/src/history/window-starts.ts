@@ -3,17 +3,25 @@ import { PartChecker } from './checking/part-checker.ts'
 import type { PartEvent } from './checking/part-checker.ts'
 import type { Model } from './model.ts'
 
-// Finds where the explanation of a violation can begin. The explanation shows a short _window_ of calls that ends with
-// the _blocked_ call, the first whose response no order explains. The window begins when no call is in flight.
+// Finds where the explanation of a linearizability violation can begin. The explanation shows a short _window_ of
+// calls. It ends with the _blocked_ call, which is the first one whose response fits no order of the calls. It begins
+// at a moment when no call is in flight.
+//
+// The earlier calls can often be linearized in several ways, which the checker calls _configurations_. Each leaves the
+// model in some state, so a window can have several _starts_.
 
-/** A window has at most this many starts, because each trial of shrinking searches from all of them. */
+/**
+ * A window has at most this many starts. The caller shrinks the window by leaving out calls on trial, and each trial
+ * must search from every start.
+ */
 const startsMax = 32
 
-/** Beyond this many ways to linearize the calls so far, the possible states are no longer tracked. */
+/** Beyond this many configurations, the checker gives up with the verdict `unknown`. */
 const configurationsMax = 10_000
 
 /**
- * A possible state at a moment with nothing in flight, with its description, and the calls that can take effect later.
+ * One way in which a window can begin: the model's `state`, its description as `text`, and the `calls` that can take
+ * effect from there on.
  */
 export interface Start<Operation, Result, State> {
   readonly state: State
@@ -22,8 +30,9 @@ export interface Start<Operation, Result, State> {
 }
 
 /**
- * Replays the calls up to the blocked one through the incremental checker. `starts` are the possible states at the last
- * moment at which nothing was in flight, and `possible` describes the states when the blocked call returned.
+ * Feeds `prefix`, the calls up to the blocked one, to a checker, one event at a time. Returns the `starts` of the last
+ * moment at which a window can begin. `possible` describes the states that were possible just before the blocked call
+ * returned, and is empty if the checker has given up.
  */
 export function findStarts<Operation, Result, State>(
   prefix: readonly Call<Operation, Result>[],
@@ -37,17 +46,19 @@ export function findStarts<Operation, Result, State>(
     if (checker.verdict === 'unknown') return { starts, possible: [] }
     if (checker.verdict === 'not-linearizable') break
 
-    // A window can begin only once an instant is over, with nothing in flight, and before the blocked call's response.
+    // A window can begin only after the last event with this timestamp, if no call is in flight (`isQuiescent`), and
+    // before the blocked call's response. A call with an unknown outcome does not count as in flight.
     const canBeginWindow = isLast && checker.isQuiescent && time < blocked.returned
     if (!canBeginWindow) continue
 
+    // `current.all` lists the configurations. If there are too many, the window begins at an earlier moment.
     if (checker.current.all.length <= startsMax) starts = startsAt(time, checker, prefix, model)
   }
   return { starts, possible: checker.search.describe(checker.beforeLastOutcome) }
 }
 
 /**
- * Returns one start for each way to linearize the calls up to `time` (each _configuration_ of the checker).
+ * Returns one start for each configuration that the checker has at `time`.
  *
  * For example, `write 1` has completed, and then `write 2` has timed out. If that write has taken effect in a
  * configuration, its start has the state 2. Otherwise the start has the state 1, and `write 2` is among its calls.
@@ -80,6 +91,7 @@ export function initialStart<Operation, Result, State>(
   return { state: model.initial, text: textOf(model.initial, model), calls }
 }
 
+/** Describes a state, or else encodes it. A model whose `encode` is 'lineage' has no encoding, so the text is empty. */
 function textOf<Operation, Result, State>(state: State, model: Model<Operation, Result, State>): string {
   return model.describeState?.(state) ?? (model.encode === 'lineage' ? '' : model.encode(state))
 }

@@ -15,8 +15,13 @@ interface UpgradeHost extends CommandHost {
  * Performs _upgrades_ for `MachineState`. An upgrade switches to a later version of the user's machine, and runs the
  * user's _migration_ to convert the state.
  *
- * `code` describes the versions that this member has. The `guard` decides whether each numbered command is applied or
- * rejected, and remembers its decisions across restarts.
+ * It uses three of the state's `parts`:
+ *
+ * - `code` describes the versions that this member has. `code.kinds` gives each version's _kind_, which is the format
+ *   of its state, such as `plain` for one immutable value.
+ * - `guard` decides whether a command is applied or rejected, and remembers its decisions across restarts. It knows
+ *   each command by its number. `state.commands` counts the commands so far, so the next one has that number plus 1.
+ * - `observer` is told about migrations and changes of the state.
  */
 export class Upgrader {
   private readonly state: UpgradeHost
@@ -30,7 +35,8 @@ export class Upgrader {
   }
 
   /**
-   * Switches to a later version of the user's machine, whose state has the format `kind`.
+   * Switches to `version`, as the log entry `entry` demands. The entry also gives the `time`, and the version's `kind`.
+   * Throws if this member's code cannot follow the switch.
    *
    * The migration takes a command number, and passes through the guard like a command. If it throws, the cluster stays
    * at its version. The guard remembers that, so the migration fails in every replay too, even after its code has been
@@ -41,6 +47,7 @@ export class Upgrader {
 
     // This code need not support the version of a migration that is known to fail, so the checks are skipped for it.
     const isKnownToFail = this.state.commands > 0 && guard?.isRejected(this.state.commands + 1) === true
+    // `checkKind` throws if the log and this code disagree about the kind. Its first argument is for the message.
     if (!isKnownToFail) code.checkKind('the log', version, kind)
 
     if (this.state.commands === 0) {
@@ -51,6 +58,7 @@ export class Upgrader {
     const hasMigration = code.kinds.get(version) === kind
     if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
+    // `runUserCode` calls the function at once. If the migration throws, the outcome has the type `thrown`.
     const transaction = this.runner.beginTransaction(entry, version, time)
     const outcome = this.runner.runUserCode(entry, transaction, (context) => {
       // After the check above, the migration can be missing only if it is known to fail.
@@ -59,6 +67,7 @@ export class Upgrader {
       try {
         return this.state.storage.migrate(version, context)
       } catch (error) {
+        // A `StorageFailure` is a problem of this member's storage, and not a failure of the migration.
         if (!(error instanceof StorageFailure)) observer?.migrated(version, { error })
         throw error
       }
@@ -76,6 +85,7 @@ export class Upgrader {
    */
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
+    // The runner needs a log entry, so make one up.
     const entry = { index: 0, done: 0, inputs: undefined }
     const transaction = this.runner.beginTransaction(entry, version, time)
 
@@ -93,8 +103,9 @@ export class Upgrader {
     if (code.isOlderThan(version)) throw code.unsupported(version)
 
     this.state.setVersion(version)
+    // `clockMax` is the latest time that a `Date` can represent.
     this.state.clock = Math.min(time, clockMax)
-    // This code may be newer than that version. It then waits for a further upgrade.
+    // This code may have only later versions. It then cannot create the initial state, and waits for a further upgrade.
     if (!this.state.isSupported) return
 
     this.state.storage.reset(version)

@@ -49,7 +49,9 @@ interface Waiter {
  *     the member shuts down, or has no leader        `stop`, `abort`  stays
  */
 export class QueuePlace implements WaitingCall {
+  /** The parts of this member that locks use. */
   private readonly etcd: LockParts
+  /** Makes requests to the store in the client's name. `call.unary` is the client's own gRPC call. */
   private readonly call: DelegatedCall
   /** The name of the lock or election. */
   private readonly name: Uint8Array
@@ -74,6 +76,7 @@ export class QueuePlace implements WaitingCall {
     const caller = call.etcd.access.callerOf(call.unary)
     this.caller = caller !== undefined && 'type' in caller ? undefined : caller
 
+    // `keysOf` returns the range of the queue's keys, which starts at "NAME/".
     const prefix = keysOf(name).key
     this.key = Buffer.concat([prefix, Buffer.from(lease.toString(16))])
   }
@@ -91,7 +94,8 @@ export class QueuePlace implements WaitingCall {
     const { key: from, rangeEnd } = keysOf(this.name)
     const queue = rangeOf(from, { rangeEnd, countOnly: true })
 
-    // If the key does not exist (its create revision is 0), put it. Otherwise read the key and the queue.
+    // `ifCreatedAt(key, revision, success, ...failure)` builds a transaction. If the key does not exist (its create
+    // revision is 0), this one puts it. Otherwise it reads the key and the queue.
     const put = putOf(key, value, { lease })
     call.submit(
       ifCreatedAt(key, 0, put, rangeOf(key), queue),
@@ -187,9 +191,9 @@ export class QueuePlace implements WaitingCall {
     // The key stays if the client has called this member again with the same lease, or if the member is shutting down.
     if (!queues.isNewest(this) || etcd.watches.isStopped) return queues.release(this)
 
-    // A client with its own lease may also have called another member, and hold the lock by the time the deletion is
-    // applied. `withdrawalOf` therefore spares a key that is first. No other call can use a lease that the member
-    // created.
+    // If the member has created the lease, no other call can be using the key, so it is simply deleted. A client with
+    // its own lease may have retried on another member, and may hold the lock by the time the deletion is applied. For
+    // such a client, `withdrawalOf` deletes the key only if it is not first in the queue.
     const operation = this.call.memberCreatedLease
       ? ifCreatedAt(key, createdAt, deletionOf(key))
       : withdrawalOf(this.name, key, createdAt)

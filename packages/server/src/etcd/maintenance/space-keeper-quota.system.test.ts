@@ -3,8 +3,9 @@ import { putOf } from 'synod/internal/store'
 import { noSpaceError, quotaBytes, startSmallQuotaNode } from '../../../test/fixtures/etcd/small-quota-node.ts'
 import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 
-// The `SpaceKeeper` rejects a write that would exceed the store's quota, and raises the NOSPACE alarm. The node in these
-// tests has a quota of 100,000 bytes, and its keeper does its periodic work only in `tickKeeper`.
+// The `SpaceKeeper` rejects a write that would exceed the store's quota, and raises the NOSPACE alarm. The node in
+// these tests has a quota of 100,000 bytes, and its keeper does its periodic work only in `tickKeeper`.
+// `putBytes(n)` writes a value of n bytes, and returns 'ok' or the error. `client.call` uses etcd's JSON API.
 
 test('a write that exceeds the quota is rejected, and so is every later one', async () => {
   const { client, store, ownId, putBytes, putUntilRejected, activeAlarms } = await startSmallQuotaNode()
@@ -67,7 +68,8 @@ test('concurrent puts with ignore_value copy a bounded number of bytes', async (
   const { keeper, putBytes, tickKeeper } = await startSmallQuotaNode()
   expect(await putBytes(40_000)).toBe('ok')
 
-  // `refuse` is the check before a proposal. It returns an error, or undefined if the write is accepted.
+  // `refuse` is the check before a proposal. It returns an error, or undefined if the write is accepted. None of these
+  // puts is applied, so each one seems to fit the quota. Only the keeper's limit on copied bytes can stop them.
   const copy = putOf(Buffer.from('k'), new Uint8Array(0), { ignoreValue: true })
   const refusals = Array.from({ length: 5000 }, () => keeper.refuse(copy))
 

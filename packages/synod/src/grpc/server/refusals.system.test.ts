@@ -39,11 +39,12 @@ test('an HTTP/1.1 client gets status 503', async () => {
   expect(await answer.text()).toContain('reached its connection limit')
 })
 
-test('many refused connections hold few file descriptors, and only briefly', async () => {
+test('the server closes all refused connections, even if their clients stay silent', async () => {
   const { server, port } = await start({ connectionsMax: 0 })
   const clients = Array.from({ length: 40 }, () => dial(port))
 
-  // The server keeps only 16 of them open to tell them the reason, and closes those when they stay silent.
+  // The server keeps 16 of them open for up to a second, to tell them the reason, and closes the rest at once. With 40
+  // clients, both cases occur.
   await Promise.all(clients.map((client) => client.untilClosed()))
 
   expect(server.counters).toMatchObject({ connectionsOpen: 0, limitHits: { connections: 40 } })

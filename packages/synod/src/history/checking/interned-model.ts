@@ -9,12 +9,16 @@ export const anyResult: undefined = undefined
  * Runs a model for the incremental checker, with integer IDs in place of its states and results. Each of those is
  * _interned_: it is stored once, so that equal values have equal IDs.
  *
- * A call may take effect before its response has arrived. `tokenOf` then returns a _token_, with which `fits` checks
- * the response later. The token depends on the kind of model:
+ * A model's `step(state, operation, result)` returns the next state, or undefined if that result is impossible. A
+ * nondeterministic model has `steps` instead, which lists all possible next states.
+ *
+ * The checker may let a call take effect before its response has arrived. For example, it places a read of a register
+ * while the register holds 5. It keeps a _token_ from `tokenOf`, which stands for "this read has seen 5". When the
+ * response arrives, `fits` checks it against the token. The token depends on the kind of model:
  *
  * | Model | Token | A response fits if |
  * |---|---|---|
- * | Has the method `answer` | The ID of the only possible result | its result has that ID |
+ * | Has `answer`, which computes a call's result | The ID of that result | its result has that ID |
  * | Nondeterministic | The ID of the state before the call | it can lead from there to the state that was chosen |
  * | Any other | The ID of the state before the call | `step` accepts it in that state |
  */
@@ -76,6 +80,7 @@ export class InternedModel<Operation, Result> {
    * `keep`, which returns the new ID. Returns the result of `renumber`.
    */
   compact<T>(renumber: (keep: (id: number) => number) => T): T {
+    // From here on, these three constants are the old tables. `keep` copies from them into the new, empty ones.
     const { values, texts, transitions } = this
     this.ids = new Map()
     this.values = []
@@ -86,9 +91,9 @@ export class InternedModel<Operation, Result> {
     const keep = (id: number): number => {
       // `noState` is negative, and stays as it is.
       if (id < 0) return id
-      const to = newIds.get(id) ?? this.intern(texts[id], values[id])
-      newIds.set(id, to)
-      return to
+      const newId = newIds.get(id) ?? this.intern(texts[id], values[id])
+      newIds.set(id, newId)
+      return newId
     }
     const renumbered = renumber(keep)
 
@@ -128,7 +133,8 @@ export class InternedModel<Operation, Result> {
   }
 
   /**
-   * Returns what `fits` will need as `stateAfter`: this state for a nondeterministic model, and otherwise `noState`.
+   * Takes the state after a call, and returns what `fits` will need as `stateAfter`. Only a nondeterministic model
+   * needs the state, because the call could have led to others. Any other model gets the placeholder `noState`.
    */
   stateToRemember(state: number): number {
     return this.model.nondeterministic === undefined ? noState : state
@@ -153,7 +159,8 @@ export class InternedModel<Operation, Result> {
     if (after === value) return [state]
     if (this.encode !== undefined) return [this.internState(after)]
 
-    // The model identifies its states by lineage.
+    // The model identifies its states by lineage. If the same operation (`call.text`) was applied to this state before,
+    // reuse the ID that it led to then.
     const transitions = this.transitions.get(state) ?? new Map<string, number>()
     const id = transitions.get(call.text) ?? this.internState(after)
     transitions.set(call.text, id)

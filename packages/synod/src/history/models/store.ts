@@ -26,6 +26,7 @@ export function store(
   const sorted = kvs.toSorted((a, b) => compareText(a.key, b.key))
   return {
     name: 'store',
+    // A state also has the `changes` of its revision, and links to the state `before` it. The first one has neither.
     initial: { revision, compacted: 0, kvs: sorted, changes: [], before: undefined },
     step,
     // The checker must recognize states that it has already searched. `lineage` tells it to do so by the sequence of

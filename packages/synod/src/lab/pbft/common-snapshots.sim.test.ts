@@ -11,7 +11,9 @@ import {
 // Method: complete members, which take a snapshot every 20 entries. A member _adopts_ its snapshot, and compacts the
 // log before it, only when enough peers have attested that they wrote the same one.
 //
-// `putsAt(id, from, to)` writes these numbers, one log entry each. `present(id)` returns a running member.
+// `clusterWithDDown()` starts a to d, writes the numbers 1 to 3, and kills d. `putsAt(id, from, to)` writes further
+// numbers, one log entry each, and `put` returns a number's position. `present(id)` returns a running member, whose
+// `status.compacted` is the index up to which it has discarded its log.
 
 test('a lagging member catches up even though its two running peers have different snapshots', () => {
   // All three take the snapshot at 20, and c fails to write the one at 40.
@@ -30,7 +32,10 @@ test('a lagging member catches up even though its two running peers have differe
   for (let value = 46; value < 80; value++) expect(cluster.put('b', value)).toBe(value)
 })
 
-/** A snapshot is written in steps. This member's make no progress until it has applied `entries` more entries. */
+/**
+ * Stalls each of the member's snapshots until the member has applied `entries` more entries. Its `taker` begins a
+ * snapshot in `take`, and then writes a part of it in `step` whenever the timer `snapshot` fires.
+ */
 function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { entries }: { entries: number }): void {
   const { snapshots, timers } = cluster.present(id)
   const { taker } = snapshots
@@ -50,6 +55,7 @@ function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { entries }: { ent
 
 test('a member that writes snapshots much faster than its peers still compacts its log', () => {
   const cluster = clusterWithDDown()
+  // While b and c write one snapshot, three more become due. So they can attest only a few of those that a takes.
   for (const id of 'bc') slowDownSnapshots(cluster, id, { entries: 65 })
 
   cluster.putsAt('a', 4, 400)

@@ -10,7 +10,7 @@ import { startPbftCluster } from '../../../test/fixtures/pbft/pbft-members.ts'
 // `puts(from, to)` writes these numbers, and `put` returns a number's position in the list that `read` returns.
 // `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
-/** Makes one block of each journal segment unreadable. */
+/** Makes the third block of each journal segment unreadable. Blocks have 4,096 bytes, and a shorter file is skipped. */
 function damageJournal(disk: VirtualDisk): void {
   const offset = 10_000
   for (const name of disk.files.keys()) if (name.startsWith('journal-')) disk.spoil(name, offset)
@@ -46,6 +46,7 @@ test.each([
   { what: 'journal, at the primary', puts: 50, isPrimary: true, damage: damageJournal },
   { what: 'snapshot', puts: 50, isPrimary: false, damage: damageSnapshot },
 ])('a damaged $what is repaired', ({ puts, isPrimary, damage }) => {
+  // By default, the members take a snapshot every 20 entries, so 8 puts cause none.
   const cluster = startPbftCluster()
   cluster.puts(1, puts)
   cluster.run(500)
@@ -98,7 +99,7 @@ test('a member is repaired in an idle cluster whose voters have changed since it
     nodes: ['a', 'b', 'c', 'd', 'e'],
     pbft: noPeriodicSnapshots,
   })
-  // The others consent to the removal of e, each in its own metadata.
+  // The others consent to the removal of e, each in its own metadata. e halts once it has been removed.
   const contact = writeConsent({ type: 'remove', id: 'e' })
   for (const id of 'abcd') cluster.change(id, { type: 'update', id, contact })
   expect(cluster.run(10_000, () => cluster.node('e').halted !== undefined)).toBe(true)

@@ -8,9 +8,10 @@ import { raftSubject } from './index.ts'
 // (faults that are aimed at particular moments) and `errands` (admin operations).
 //
 // Goal: the plans that `drawPlan` draws for Raft are reproducible and survivable, and disabling one kind of event with
-// `without` leaves the others as they are.
+// `without` leaves the others as they are. Strikes are the exception, because a plan with strikes is shorter and has
+// fewer other faults. So the tests that compare two plans disable strikes in both.
 
-/** The nodes that an operation may remove or demote. */
+/** The nodes that an operation may remove or demote. It lists its candidates in `of`, and picks one during the run. */
 function removalCandidates(adminOperation: EngineAdminOperation): readonly string[] {
   switch (adminOperation.type) {
     case 'demote':
@@ -30,7 +31,7 @@ function removalCandidates(adminOperation: EngineAdminOperation): readonly strin
 
 const faultsThatLoseData: ReadonlySet<FaultName> = new Set(['wipe', 'bitFlip', 'misdirectedWrite', 'unreadable'])
 
-/** The members that may lose data, through a fault or as the `frail` member of a strike. */
+/** The members that may lose data through a fault or a strike. `frail` is the member whose disk a strike may damage. */
 function lossyMembers({ faults, strikes = [] }: Plan): Set<string> {
   const lossy = new Set<string>()
   for (const fault of faults) if (faultsThatLoseData.has(fault.type) && 'node' in fault) lossy.add(fault.node)
@@ -85,6 +86,7 @@ describe('a plan', () => {
     expect(plansWithAdminOperations).toBeGreaterThan(5)
   })
 
+  // A member that loses data is repaired by its peers, so admin operations must not remove too many intact ones.
   test('has more permanent members with intact disks than members that may lose data', () => {
     let lossyPlans = 0
 

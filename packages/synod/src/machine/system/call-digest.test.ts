@@ -11,11 +11,17 @@ import { systemLimits } from './limits.ts'
 // keeps a hash of the call, its digest, beside the outcome, and gives the outcome only to a call with the same digest.
 //
 // Goal: the client's real call gets `Unknown`, and never the forged outcome. Digests are not part of the replicated
-// state. Method: apply operations to a machine without a member. It remembers only one client, so another evicts it.
+// state. Method: apply operations directly to a machine that appends texts and returns the whole text so far.
 //
-// A client numbers its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the
-// count of commands that it saw before the call. The member that proposes a call also numbers it, in its own session.
-// So a repeated call can be recognized in two places: in the client's record, and in the member's session.
+// A repeated call can be recognized in two places:
+//
+// - The client's _record_, which has the outcomes of its calls by their `sequence`. Each call also carries `lowest`,
+//   the oldest call that the client still waits for. The record drops the outcomes below that.
+// - The _session_ of the member that proposes the call, in which the call has a second number.
+//
+// The machine here keeps only one record, so a second client evicts the first. To keep an evicted call from running
+// twice, each call carries `since`, the cluster's count of commands before the call was first sent. A call that may be
+// as old as an evicted one is refused.
 
 const appender = { initial: () => '', apply: (text: string, add: string) => text + add }
 const call: ClientCall = { id: 'client', sequence: 1, lowest: 1, since: 0 }
@@ -88,6 +94,7 @@ test('a call is unknown if another command has used its number, also when its me
 })
 
 test('a call is unknown if its number was used with the same command and another key', () => {
+  // The digest also covers the call's idempotency key. The two keys here differ only in their names.
   const machine = new TestMachine()
   const key = { name: 'old', fingerprint: 1, time: 0, retention: 1000 }
   machine.run('real', call, { key })
@@ -98,6 +105,7 @@ test('a call is unknown if its number was used with the same command and another
 test('a call is unknown, not rejected, if it was applied and a forged `lowest` has removed its outcome', () => {
   const machine = new TestMachine()
   machine.run('real', call)
+  // This claims that the client no longer waits for call 1, so the record drops that call's outcome.
   machine.run('forged', { ...call, sequence: 2, lowest: 2 })
 
   expect(machine.run('real', call)).toBe('Unknown')
@@ -109,9 +117,10 @@ test('a call does not get the outcome of a copy that was made after its record w
 
   // The table holds one client, so this evicts the record.
   machine.run('forged', { ...call, id: 'other' })
-  // With a later `since`, the forged copy looks like a new call, and is applied again.
+  // A faulty member proposes the first call again. With a later `since`, it looks like a new call, and is applied.
   expect(machine.run('real', { ...call, since: 2 })).toBe('realforgedreal')
 
+  // The digest covers `since`, so the client's own retry does not get that outcome.
   expect(machine.run('real', call)).toBe('Unknown')
 })
 
@@ -138,6 +147,7 @@ test('the digests leave no trace in the replicated state', () => {
   const withDigests = new TestMachine({ isByzantine: true })
   const without = new TestMachine({ isByzantine: false })
 
+  // Both get a first call, another command under the same number, and a call whose number is below `lowest`.
   for (const machine of [withDigests, without]) {
     machine.run('forged', call)
     machine.run('real', call)

@@ -71,8 +71,9 @@ export class Consents {
     const { committedMembership: membership, decided: commitIndex } = status
     const now = this.core.ports.clock.now()
 
-    // After a change is committed, hundreds of further entries must be committed before the new voters take over. So
-    // the request's timeout (the option `patience`) starts again whenever the commit index advances.
+    // When a change is committed, the old voters may already have voted on a whole window of later entries, by default
+    // 256. The new voters take over only after those, which can take long. So the request's timeout (the option
+    // `patience`) starts again whenever the commit index advances.
     if (commitIndex > this.lastCommitIndex) {
       const committed = this.awaited.filter(({ change }) => isCommitted(change, membership))
       for (const request of committed) request.deadline = now + this.core.options.changes.patience
@@ -111,6 +112,7 @@ function isInForce(change: MembershipChange, { committedMembership, handingOver 
   return isCommitted(change, committedMembership) && !(changesVoters(change) && needsOldVoters)
 }
 
+/** The error for a request that ends early: its change is committed but not yet in force, or still lacks consent. */
 function unfinishedError(change: MembershipChange, membership: Membership, code: 'timeout' | 'stopping'): Failure {
   return isCommitted(change, membership) ? notInForce(code) : waitsForOthers(code)
 }

@@ -23,6 +23,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
       return !reportsHigherRound && !reportsDecisions && isForPastRound
     }
     case 'promise':
+      // A long promise arrives in several parts. Once the sender's promise is `complete`, a further part adds nothing.
       return isOver(message.ballot, state) || state.promises[from]?.complete === true
     case 'accepted':
       return isOver(message.ballot, state)
@@ -50,8 +51,9 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
 }
 
 /**
- * Whether this member will never lead in `ballot`, or has stopped doing so. A new election uses a higher ballot, and
- * only the current ballot's candidate can become its leader.
+ * Whether this member will never lead in `ballot`, or has stopped doing so. A ballot below the promised one is over.
+ * The promised ballot itself is over unless the member is its candidate or leader now, because a new election would use
+ * a higher one.
  */
 function isOver(ballot: Ballot, { promised, role }: MultiPaxosState): boolean {
   if (!isSame(ballot, promised)) return isLower(ballot, promised)

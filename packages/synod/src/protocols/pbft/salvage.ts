@@ -10,7 +10,11 @@ import { nullRequest } from './statements.ts'
  * from a primary. The undecided ones are included because another replica may have executed them and answered its
  * clients. They end at the first sequence number whose request is unknown, and `omitted` counts those beyond that gap.
  *
+ * For example, the snapshot is at 10, the log is decided up to 12, and requests were accepted for 13 and 15. The result
+ * has the commands for 11 to 13, `decided` is 12, and `omitted` is 1.
+ *
  * The list has one item for each sequence number. The item is undefined if the state machine has nothing to run for it.
+ * `pbft` is the replica's state, with what `fold` needs to apply a journal record to it. This function changes it.
  */
 export function salvage(pbft: Folding): SalvagedLog {
   const { state } = pbft
@@ -20,7 +24,8 @@ export function salvage(pbft: Folding): SalvagedLog {
   // requests in between are gone. `lose` then discards the state, as after any other loss of data.
   if (state.compacted > snapshotIndex) lose(state)
 
-  // The result says how far the log is really decided, so note that before `decideAccepted` extends the log.
+  // `decidedOf` returns the last sequence number in the log. Note it now, before `decideAccepted` extends the log with
+  // requests that were not really decided.
   const decided = decidedOf(state)
   // A slot holds the votes and requests for one sequence number. Deciding may discard slots, so work from a copy.
   const slots = { ...state.slots }

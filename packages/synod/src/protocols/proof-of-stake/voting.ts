@@ -11,10 +11,15 @@ import { signVote, spanOf, type Vote } from './vote.ts'
 
 // Casts this validator's votes, which it keeps in `state.signed`.
 //
-// Each epoch begins at a block, its checkpoint. A vote names a head, and links the latest checkpoint that two thirds of
-// the stake have approved ("justified"), the source, to the current epoch's checkpoint, the target. Two votes by one
-// validator conflict if they have the same target epoch, or if one link surrounds the other, as epochs 1→4 surround
-// 2→3. Such a pair would cost the validator its stake.
+// Time is divided into slots, and slots are grouped into epochs. Each epoch begins at a block, its _checkpoint_. A
+// checkpoint is _justified_ once two thirds of the stake have voted for it. A vote names three blocks:
+//
+// - `head`: the last block of the chain that the validator follows.
+// - `source`: the latest justified checkpoint.
+// - `target`: the current epoch's checkpoint.
+//
+// Two votes by one validator conflict if they have the same target epoch, or if one surrounds the other, as a vote from
+// epoch 1 to 4 surrounds one from 2 to 3. Such a pair would cost the validator its stake.
 
 /** Votes once per epoch, and resends the vote in later slots in case it was lost. */
 export function vote(node: Validator): void {
@@ -60,6 +65,7 @@ export function voteFor(
   // The head may be from an earlier epoch, so advance its branch to this one. Each epoch that ends on the way may
   // justify a checkpoint, and may cost us stake if we did not vote in it.
   const branch = branchIn(epoch, head, head.block.id, options)
+  // A branch has the checkpoints of its previous and its current epoch.
   const [, target] = branch.checkpoints
   const source = latestJustified(branch)
   if (target.epoch !== epoch || source.epoch >= epoch || !hasStake(branch, validator)) return undefined
@@ -70,6 +76,7 @@ export function voteFor(
   // Never cast a vote that conflicts with one of our own. It is enough to check the last one. The new vote has a later
   // target than all earlier votes, so it could conflict only by surrounding one, that is, by having an earlier source.
   // And the last vote has the latest source of them all, or it would have surrounded another itself.
+  // `judgeVote` looks for a conflict with the listed votes, and `spanOf` reduces a vote to what it compares.
   const isSafe = last.target.epoch < epoch && judgeVote(spanOf(content), [spanOf(last)]) === 'ok'
   return isSafe ? content : undefined
 }

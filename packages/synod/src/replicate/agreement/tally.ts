@@ -2,11 +2,8 @@
  * The members compare their states by putting checksums of them, called _digests_, into the log. The functions in this
  * file count those reports, and say whether this member's state is confirmed, disputed or wrong.
  *
- * A digest has a checksum of the state's snapshot, `sum`. Some machines can write different snapshots of equal states,
- * so their digests have a second checksum, `content`. `isSame` holds if either of the two checksums matches.
- *
  * A member that has installed a peer's snapshot has a _copy_ of that peer's state. A copy agrees with its source even
- * if the source is wrong, so a copy does not help to outvote a member that differs.
+ * if the source is wrong. So if b has copied a, and c differs from both, then a and b do not outvote c.
  *
  * This member's digest can exist twice: as its report in the log, and as `own`, the newest digest that this process has
  * computed. The two can differ, because the report may date from before a restart.
@@ -17,8 +14,14 @@ import type { Index, NodeId } from '../../core/index.ts'
 import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
 
 /**
- * One member's digest, as it is in the log. Its `content` is null if the state has no such checksum. It is undefined if
- * the state has one, but this member does not know the value.
+ * One member's digest, as it is in the log. It inherits these checksums from `Sums`:
+ *
+ * - `sum` is the checksum of the state's snapshot.
+ * - `content` is a second checksum, for machines that can write different snapshots of equal states. It is null if the
+ *   state has none, and undefined if the state has one whose value this member does not know.
+ * - `extra` covers the parts of the state that `sum` omits, if there are any.
+ *
+ * `isSame` holds for two digests if their `sum` or their `content` matches, and no `extra` checksum differs.
  */
 export interface Report extends Sums {
   readonly member: NodeId
@@ -39,7 +42,10 @@ export interface Difference {
   readonly index: Index
 }
 
-/** Not the opposite of `isSame`: while a `content` checksum is unknown, two reports may be neither. */
+/**
+ * Whether the states are known to differ. Two reports can be neither the same nor different: if their `sum` differs and
+ * one `content` is unknown, the contents may still turn out to match.
+ */
 function isDifferent(a: Sums, b: Sums): boolean {
   return !isSame(a, b) && a.content !== undefined && b.content !== undefined
 }

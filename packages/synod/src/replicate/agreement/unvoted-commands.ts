@@ -19,8 +19,11 @@ export class UnvotedCommands {
   }
 
   /**
-   * Returns the next note to put into the log, if there is any vote to send. `voteOn` returns this member's vote on a
-   * command, or undefined if none is needed. Only then is the command removed, so a vote that gets lost is sent again.
+   * Returns the next note to put into the log, or undefined if there is no vote to send. `voters` is the number of
+   * voters that this member knows, which the note carries.
+   *
+   * `voteOn` returns this member's vote on a command, or undefined if none is needed any more. A command stays in the
+   * set until then, even after its vote was sent. So if a note gets lost, a later one repeats its votes.
    */
   nextNote(voters: number, voteOn: (command: number) => Verdict | undefined): VotesNote | undefined {
     const votes: Record<Verdict, number[]> = { applied: [], rejected: [] }

@@ -39,6 +39,7 @@ test('commands of machine version 1 need not allow for an earlier release, which
   expect(rulesFor(rich, withEarlierRelease, { machineVersion: 1 }).isStrict).toBe(true)
 })
 
+// A command that is marked with `isAmongDialects` is rejected if its result would depend on the member's library.
 test('a command is marked while the members’ libraries behave differently', () => {
   // A member also publishes the version of a library such as SQLite. Its _dialect_, in parentheses, names its behavior.
   const a = ['strict', 'library:1 (x)']

@@ -7,8 +7,13 @@ import { versionsFeature } from './versions.ts'
 
 // The cluster's _level_ says which of Synod's formats and rules are in force. Raising it finalizes an upgrade of Synod,
 // and needs the support of all voters and the consent of most. The `ByzantineFilter` skips any other raise.
+//
+// A `FilteredLog` is a state machine behind that filter. `log.append(member, bytes)` applies an entry that this member
+// has proposed, and returns 'admitted' or 'skipped'. `encoded` encodes an operation in the format of level 1, and
+// `bytesAt` in that of the given level. Each voter publishes its support and consent as strings, called _features_.
 
 const machineCode = new MachineCode(adder)
+/** Settings that `featuresOf` requires, but that are the same for all voters here. */
 const otherSettings = { versions: [0], runtime: 'Node.js', keyRetention: 1 }
 
 // The features that four kinds of voter publish:

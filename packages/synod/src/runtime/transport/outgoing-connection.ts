@@ -39,7 +39,8 @@ type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
  * timer.
  *
  * The peer sends back _receipts_, which say how many bytes it has read. If they stop, the connection is reopened. To
- * get a receipt at once, this side sends a _probe_, which is an empty frame.
+ * get a receipt at once, this side sends a _probe_, which is an empty frame. Probes have three uses: to check that an
+ * idle connection works, to time the round trip on the urgent channel, and to time the backlog on the bulk channel.
  */
 export class OutgoingConnection {
   /** The transport replaces this when the peer's name changes. */
@@ -78,7 +79,9 @@ export class OutgoingConnection {
   private buffered: Uint8Array = new Uint8Array(0)
 
   // Watching the peer.
+  /** Counts the bytes that were `sent` on this socket, and those that the peer has `acknowledged`. */
   private receipts = new ReceiptTracker()
+  /** Decides when to probe. Its `tickFor…` methods count one tick, and return true if that kind of probe is due. */
   private readonly probeSchedule: ProbeSchedule
 
   constructor(
@@ -171,6 +174,7 @@ export class OutgoingConnection {
     const { authentication } = this.context
     const problem = dialProblem(this.address, authentication?.tls)
     if (problem !== undefined) {
+      // 'at once' says when to log a warning. The next attempt waits for the backoff as usual.
       this.reconnect(problem, 'at once')
       return
     }
@@ -330,6 +334,7 @@ export class OutgoingConnection {
   private sendRoundTripProbe(): void {
     this.probeSchedule.roundTripProbeSent()
     this.sendProbe()
+    // A probe is identified by the offset at which it ends. Its time runs until a receipt covers that offset.
     this.probes.sent(this.receipts.sent)
   }
 
@@ -346,6 +351,7 @@ export class OutgoingConnection {
     const isPeerDistant = this.context.roundTrip(this.peer.id) !== 0
     if (!this.probeSchedule.isBacklogProbeDue(probes, receipts.sent + batch.length, isPeerDistant)) return
 
+    // The probe is a frame with no parts and the size 0.
     batch.add([], 0)
     probes.sent(receipts.sent + batch.length)
   }
@@ -406,7 +412,13 @@ export class OutgoingConnection {
     clearTimeout(this.timer)
   }
 
-  /** Closes the socket, schedules the next attempt, and logs the failure. `policy` says when that is a warning. */
+  /**
+   * Closes the socket, schedules the next attempt, and logs the failure. `policy` says when it is logged as a warning:
+   *
+   * - `if it lasts`: when an open connection was lost, or several attempts have failed.
+   * - `at once`: already for the first failed attempt.
+   * - `always`: each time, on every channel. With the other two, only the urgent channel warns, and only once.
+   */
   private reconnect(reason: string, policy: WarningPolicy = 'if it lasts'): void {
     const { limits, random } = this.context
     const wasOpen = this.state === 'open'

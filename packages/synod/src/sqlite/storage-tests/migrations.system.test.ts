@@ -16,14 +16,16 @@ test('a migration that fails on the data changes nothing, and one that succeeds 
   const directory = folder()
   const store = open(directory, followedBy(migration))
 
-  // Duplicates make the unique index fail. The checksum must still follow later commands.
+  // Duplicates make the unique index fail, after the migration has already altered `t`.
   run(store, 'INSERT INTO loose VALUES (1), (1)')
   expect(() => tentatively(store, () => store.migrate(2, context))).toThrow('migration 2 failed: UNIQUE constraint')
+
+  // After the rollback, `loose` has its old name, and a change to it still changes the checksum.
   const sum = sumOf(store)
   run(store, 'DELETE FROM loose')
   expect(sumOf(store)).not.toBe(sum)
 
-  // Without them it succeeds, and the new tables survive a restart.
+  // Without the duplicates, the migration succeeds. `save` makes that durable, so the new tables survive a restart.
   tentatively(store, () => store.migrate(2, context))
   run(store, `INSERT INTO words VALUES ('green tea')`)
   run(store, 'INSERT INTO areas VALUES (1, 2, 3)')
@@ -37,6 +39,7 @@ test('a migration that fails on the data changes nothing, and one that succeeds 
 test('a migration that has run may change its comments and case, but nothing else', () => {
   const directory = folder()
   const store = open(directory)
+  // Create the initial state of version 1, which runs migration 1.
   store.reset(1)
   save(store, 1)
   store.close()
@@ -46,6 +49,7 @@ test('a migration that has run may change its comments and case, but nothing els
 })
 
 test('a new version must extend the migrations of `previous`', () => {
+  // `previous` is the machine's earlier version. The first list changes its migration, and the second adds none.
   expect(() => sqlite({ previous: first, migrations: ['', ''], apply })).toThrow('migration 1 differs')
   expect(() => sqlite({ previous: first, migrations: [schema], apply })).toThrow('more migrations')
 })

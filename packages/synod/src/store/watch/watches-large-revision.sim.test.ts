@@ -12,11 +12,15 @@ import { Watches } from './watches.ts'
 
 // A revision with very many changes is read from the history in several steps, but is delivered in one batch or not at
 // all. `watches.work()` does one step, and returns true if more remains.
+//
+// A watch's `reader` records the events that it has `received`, and the size of each batch in `batches`. If the watch
+// ends because its events were compacted, `reader.oldest` is the oldest revision that can still be watched.
 
 /** A watch has started to read a revision that deleted 20,000 keys, which takes more than two steps. */
 function inLargeRevision(): { member: WatchedMember; reader: RecordingReader } {
   const member = new WatchedMember()
   for (let i = 10_000; i < 30_000; i++) member.apply(put(`1${i}`))
+  // All keys begin with '1', so this deletion of the range from '1' to '2' removes them in one revision.
   member.apply(remove('1', '2'))
   const reader = member.watch('1', { rangeEnd: '2', from: member.store.revision })
 
@@ -53,7 +57,8 @@ test.each<[string, (member: WatchedMember) => void]>([
 
 // One revision deletes 3,000 keys and puts one. The store is compacted at that revision, and a watch then starts there.
 //
-// - `pages`: how much of the history is freed before the watch starts. A page has up to 1,024 changes, so 99 is all.
+// - `pages`: how much of the history is freed before the watch starts. It has 6,001 changes, and a page has up to
+//   1,024 of them. So 4 pages end among the deletions, and 99 are more than all.
 // - `isRestored`: the watch runs on a copy of the store, which was loaded from a snapshot.
 // - `isUpgraded`: that snapshot has the new format. The old one omits the deletions of the compacted revision.
 // - `events`: how many events the watch must receive.
@@ -83,7 +88,7 @@ test.for([
     while (watches.work()) continue
 
     expect(reader.received).toHaveLength(events)
-    // A watch that cannot be served ends, and reports the oldest revision that can be watched.
+    // A watch that cannot get all events gets none, and ends.
     expect(reader.oldest).toBe(events > 0 ? undefined : revision + 1)
   },
 )

@@ -57,6 +57,7 @@ class OperationGenerator {
     const knownBefore = new Set(this.known)
     const operation = this.drawOperation(type)
     const added = this.known.filter((id) => !knownBefore.has(id))
+    // Runs with strikes choose the next kind from an estimate of the number of voters and learners. Update that.
     this.kindsWithStrikes.assumeEffectOf(operation)
 
     const newcomers = added.map((id) => ({ id, after: this.drawStartDelay() }))
@@ -91,6 +92,8 @@ class OperationGenerator {
       case 'removeDown':
         return { type, of: removable() }
       case 'replace': {
+        // Several changes at once. One to three voters (`count`) are removed, or become learners if `demoted` is true.
+        // At most as many new voters are `added`, and the learners in `promoted` become voters.
         const of = removable()
         // Nobody knows yet which nodes will be learners. To promote all of those, list every node.
         const promoted = random(stream) < 0.6 ? [...known] : []
@@ -108,6 +111,7 @@ class OperationGenerator {
           contact: JSON.stringify({ v: 1, peerUrls: [`http://m:${known.length}`] }),
         }
       case 'transfer':
+        // Without candidates, leadership goes to the most up-to-date voter.
         return { type, of: random(stream) < 0.5 ? [] : this.shuffled(known) }
     }
   }

@@ -68,6 +68,8 @@ export class HostedProtocol implements UserProtocol {
   /** The protocol gets an environment in which some methods are replaced, to check or to intercept what it does. */
   private userEnvironment({ inputCount, lateDisk, onLargeChoice }: HostParts): UserEnvironment {
     const { env } = this
+    // `send` waits for the node's disk, and `sendAhead` does not. `deferrable` is an option of `sendAhead`, which is
+    // only passed on. Here and below, `checkPlain` throws `NotExplorable` for anything but plain data, such as a Map.
     const interceptSend = (method: 'send' | 'sendAhead', to: NodeId, message: unknown, deferrable = false): void => {
       checkPlain(message, 'message')
       this.hasSent = true
@@ -145,7 +147,8 @@ export class HostedProtocol implements UserProtocol {
     this.messagesToSelf = []
     this.hasSent = false
 
-    const before = otherFields(this.protocol)
+    // The protocol's fields other than `state`, with each object or collection reduced to its number of items.
+    const fieldsBefore = otherFields(this.protocol)
     try {
       // `notPromise` throws if the user has made the handler async.
       notPromise(handler(), 'the handler', name)
@@ -157,7 +160,7 @@ export class HostedProtocol implements UserProtocol {
     }
 
     for (const [field, value] of otherFields(this.protocol)) {
-      if (!Object.is(before.get(field), value))
+      if (!Object.is(fieldsBefore.get(field), value))
         throw new NotExplorable(`${name} changes the field \`${field}\`. Keep all mutable data in \`state\``)
     }
     checkPlain(this.state, 'state')

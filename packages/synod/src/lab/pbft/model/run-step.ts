@@ -23,7 +23,11 @@ import { environment, options } from './signatures.ts'
 
 // Runs one step of the PBFT model on the production class. It expands the model's summary of a replica
 // (`ExploredReplica`) into a real `PbftState`, runs real messages through `Pbft`, and summarizes the result again.
-// The model has only sequence number 1, and a summary uses null for what a replica does not have yet.
+//
+// The model has only sequence number 1. Its `Value` is the request 'x' or 'y', or PBFT's no-op 'null', which has no
+// request. A `Claim` is a value together with the view in which it was proposed. `claimOf` reduces a real
+// message to its claim, and functions such as `prePrepareOf` do the reverse. A summary uses JavaScript's null for what
+// a replica does not have yet.
 
 /** The result of a step. */
 export interface Outcome {
@@ -77,6 +81,7 @@ function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: Ex
   // done so. The timer that ends the wait may fire at any time, so the model treats the wait as over in every view.
   state.waitedFor = Infinity
   state.view = view
+  // A replica that is changing views keeps the view-change message that it has sent.
   if (changing) state.changing = viewChangeOf(id, view, prepared)
   if (accepted === null && prepared === null && decided === null) return state
 

@@ -26,7 +26,10 @@ describe('a violation of the voting rules is detected for', () => {
 })
 
 // Damage can erase a vote from a disk. The node is then _under repair_ until its peers have restored what it has lost.
-// Each history below is a sequence of steps, most of which show the disk of a.
+// Its disk then has a `repair` field, in which `hardState` says whether the node can rely on its term and vote.
+//
+// The invariant allows a second vote in a term only in the two cases below. Each history is a sequence of steps, most
+// of which show the disk of a.
 describe('one vote a term', () => {
   const onDiskOfA = (disk: Partial<RaftState>): RaftNode[] => [node('a', {}, disk)]
   const votesForB = onDiskOfA({ currentTerm: 2, votedFor: 'b' })
@@ -88,6 +91,7 @@ describe('an unjustified candidate or leader is detected by', () => {
       ])
     const abc = simpleMembership(['a', 'b', 'c'])
 
+    // A learner's vote does not count. During a change of voters, the old ones (`outgoing`) need a majority too.
     expect(electedBy(abc, 'a')).toContain('a leads term 2 with votes from a, which is not a quorum of voters a b c')
     expect(electedBy({ ...abc, learners: ['d'] }, 'a', 'd')).toContain('learners d')
     expect(electedBy({ ...abc, outgoing: ['d', 'e'] }, 'a', 'b', 'd')).toContain('outgoing d e')

@@ -6,9 +6,12 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 
 // A member is repaired if its snapshot is unreadable, or if its readable log no longer reaches the snapshot.
 //
-// A member notes a loss in a `repairing` record, and the end of the repair in a `repaired` record. In `state.repair`,
-// `through` with `bounded` is the lost log's last index, and `hardState` says that the term and vote are known.
-// `world.compact(id)` takes a snapshot, and `world.run` takes milliseconds.
+// A member's journal is a list of records, and a _hole_ is a record that is `unreadable`. The member notes a loss in a
+// `repairing` record, and the end of the repair in a `repaired` record.
+//
+// `world.compact(id, kept)` takes a snapshot, and discards all but the last `kept` entries before it (by default, all).
+// `world.deliver()` delivers the pending messages, and `world.run(ms)` also lets time pass. The leader's first entry is
+// a no-op, so five commands fill the log up to index 6.
 
 describe('a member with a hole before its snapshot', () => {
   test('continues from a snapshot that its remaining log does not reach, and stays repaired after a restart', () => {
@@ -24,6 +27,7 @@ describe('a member with a hole before its snapshot', () => {
     world.crash('b')
     const b = world.member('b')
     const { currentTerm, votedFor, snapshot } = b.durable
+    // The position of the journal record that holds entry 4.
     const hole = recordOfEntry(b.journal, 4)
 
     // Rebuild the journal, so that only its last record mentions the snapshot:
@@ -76,6 +80,8 @@ describe('a member whose snapshot cannot be read', () => {
       snapshot: undefined,
       membership: simpleMembership(['a', 'b', 'c']),
     })
+    // b knows that its lost log reached index 7 (`through`) and no further (`bounded`). It still has its term and vote
+    // (`hardState`).
     expect(world.state('b').repair).toMatchObject({ through: 7, bounded: true, hardState: true })
 
     world.run(1000)

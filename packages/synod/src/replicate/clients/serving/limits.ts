@@ -17,9 +17,12 @@ export interface Limits {
    * The total length of the messages that are still arriving. Beyond this, a long message is refused as `overloaded`.
    */
   readonly partialInput: number
-  /** The bytes of heap that all decoded inputs take. Beyond this, a call waits. */
+  /** The bytes of heap that all decoded inputs take. Once they have reached this, further calls wait. */
   readonly decodedInput: number
-  /** The bytes of heap that one decoded input may take. A larger one is refused for good. */
+  /**
+   * The bytes of heap that one decoded input may take. A larger one is refused for good. This can be above
+   * `decodedInput`, because that limit is compared with the use so far, without the new input.
+   */
   readonly oneDecodedInput: number
   /** The total length of the responses that are unsent or expected. Beyond this, a call waits. */
   readonly output: number
@@ -40,6 +43,7 @@ export function limitsFor(heapBytes: number): Limits {
   const partialInput = Math.min(heapBytes / 16, 128 * mebibyte)
   const output = Math.min(heapBytes / 8, 256 * mebibyte)
   return {
+    // One call for each 16 KiB of heap.
     calls: Math.min(heapBytes / 16_384, 32_768),
     input: Math.min(heapBytes / 8, 64 * mebibyte),
     partialInput,
