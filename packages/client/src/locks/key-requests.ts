@@ -20,6 +20,8 @@ import { keyRangeOf } from '../keys.ts'
 /**
  * Waits until a key is deleted, and then returns true. Returns false if `stop` is aborted first, or if the watch ends
  * without a result and the key must be read again.
+ *
+ * The watch begins at `startRevision`. `failoverTimeout` is how many milliseconds it may spend on finding a member.
  */
 export async function waitForDeletion(
   cluster: Cluster,
@@ -31,7 +33,8 @@ export async function waitForDeletion(
   const followed = { key, rangeEnd: noBytes, startRevision, prevKv: false }
   const options = { timeline: cluster.timelines.current, failoverTimeout, signal: stop }
   // `followRead` is a watch that ends, instead of resuming, after a compaction or a lost connection. It also ends with
-  // its timeline, that is, if the cluster is recovered or replaced.
+  // its _timeline_, which is one history of revisions. A new timeline begins if the cluster is recovered or replaced,
+  // because the same revision numbers then stand for other changes.
   for await (const { events } of followRead(cluster, followed, options))
     if (events.some(({ isDeletion }) => isDeletion)) return true
   return false

@@ -27,7 +27,10 @@ export interface OpenedMember {
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number
-  /** Whether the permissions restored at startup may be older than a change that this member has acknowledged. */
+  /**
+   * Whether the state restored at startup may lack a change to users or roles that this member had acknowledged, as
+   * after a loss of data on its disk. The member must then catch up before it checks permissions.
+   */
   readonly mayLackUsersChange?: boolean
   /** Estimates from each peer's silence how likely it is that the peer has failed. */
   readonly peers: PeerWatch

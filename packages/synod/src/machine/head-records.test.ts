@@ -3,11 +3,15 @@ import { commandWith } from '../../test/fixtures/replicate/standalone-machine.ts
 import { spiedMachine, StorageLog } from '../../test/fixtures/replicate/storage-log.ts'
 import type { CommandContext, StorageFiles } from './index.ts'
 
-// A storage with its own files also keeps Synod's own state, as _records_: texts by key. There are records for the
-// results of commands, for the effects that are not performed yet, and one named `head` for the rest.
+// A storage with its own files also keeps Synod's own state, as _records_: texts by key. There are three kinds:
+//
+// - `results:SESSION:SEQUENCE` holds results of commands. A _session_ covers the commands that one member proposes
+//   until it restarts, and the sequence numbers count them.
+// - `effect:ID` holds an _effect_: outside work that a command has asked for, and that is not `performed` yet.
+// - `head` holds the rest.
 //
 // Goal: a save writes only the records that have changed, and a restart reads them back. Method: `StorageLog` applies
-// operations to one machine, and `upgrade(1)` starts that machine at version 1.
+// operations to one machine. It begins by opening session 1, and `upgrade(1)` starts the machine at version 1.
 
 /**
  * A machine whose files keep only Synod's `records`. The result of each command is the command itself, and so is its
@@ -61,12 +65,13 @@ test('a save writes each result and effect once, and deletes it once', () => {
   // Nothing has changed.
   save(log)
 
-  // The saved effect is performed, and a restart closes the session.
+  // The saved effect is performed. Then member a restarts and opens a new session, which makes the old results
+  // obsolete.
   log.apply({ type: 'performed', effect: 1 })
   log.apply({ type: 'open', member: 'a', opening: 1 })
   save(log)
 
-  // The keys are `results:SESSION:SEQUENCE` and `effect:ID`. Undefined deletes a record.
+  // One line per save. A record of results lists `[sequence, outcome]` pairs. Undefined deletes a record.
   expect(saves).toStrictEqual([
     { 'results:1:1': '[[1,{"type":"answer","answer":"c1"}]]', 'effect:1': '"c1"' },
     { 'results:1:2': '[[2,{"type":"answer","answer":"c2"}]]' },
@@ -86,16 +91,16 @@ test('a restart finds the saved results and effects, and deletes them when they 
 
   // A storage may return its records in any order.
   const reversed = new Map([...records].toReversed())
-  const again = withRecords(reversed)
+  const restarted = withRecords(reversed)
 
   // `sessions.write()` lists the sessions with their results.
-  expect(again.machine.state.sessions.write()[0]).toEqual(log.machine.state.sessions.write()[0])
-  expect([...again.machine.state.effects]).toEqual([...log.machine.state.effects])
+  expect(restarted.machine.state.sessions.write()[0]).toEqual(log.machine.state.sessions.write()[0])
+  expect([...restarted.machine.state.effects]).toEqual([...log.machine.state.effects])
 
   // Once all those effects are performed and no result is awaited, only the newest command's records remain.
-  for (let effect = 1; effect <= 12; effect++) again.apply({ type: 'performed', effect })
-  propose(again, { sequence: 13, lowest: 13 })
-  save(again)
+  for (let effect = 1; effect <= 12; effect++) restarted.apply({ type: 'performed', effect })
+  propose(restarted, { sequence: 13, lowest: 13 })
+  save(restarted)
   expect([...reversed.keys()].toSorted()).toEqual(['effect:13', 'head', 'results:1:13'])
 })
 

@@ -7,20 +7,20 @@ import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
  * Streams a snapshot of the replicated state in chunks. Its parts are, in order:
  *
  * 1. The _barrier_, a text that makes members of release 0.1.0 stop with an error. They cannot read what follows, and
- *    would otherwise discard the snapshot as damaged. There is none at cluster level 0, where such members may still
- *    take part.
- * 2. The _head_, with Synod's own counters, sessions and effects.
+ *    would otherwise discard the snapshot as damaged. There is no barrier while such members may still take part, that
+ *    is, while the cluster's _level_ is 0. The level says which features all members support.
+ * 2. The _head_, a text with Synod's own bookkeeping, such as its counters and the effects that are still to be done.
  * 3. The _pages_, texts with the timers, idempotency keys, events and clients, if there are any.
  * 4. The bytes of the storage, which holds the user's data.
  *
- * Each text in the first three parts follows its length in bytes (u32).
+ * Each text in the first three parts is written as a _frame_: its length in bytes (u32), and then its UTF-8.
  */
 export class MachineSnapshot implements SnapshotSource {
   /** Undefined once it is written, or if this cluster level has none. */
   private barrier: Uint8Array | undefined
   /** The part of the head that is not written yet. */
   private unwrittenHead: Uint8Array
-  /** Undefined if the snapshot has no pages. */
+  /** Streams the pages as frames, and ends them with an empty one. Undefined if the snapshot has no pages. */
   private readonly pages: SnapshotSource | undefined
   /** The storage's bytes. Undefined if the snapshot has none. */
   private readonly storageSource: SnapshotSource | undefined
@@ -33,7 +33,9 @@ export class MachineSnapshot implements SnapshotSource {
     this.storageSource = storageSource
   }
 
-  /** Returns the next chunk, or undefined at the end. `isBorrowed` allows the storage to reuse the chunk's memory later. */
+  /**
+   * Returns the next chunk, or undefined at the end. `isBorrowed` allows the storage to reuse the chunk's memory later.
+   */
   next(isBorrowed?: boolean): Uint8Array | undefined {
     const { barrier, unwrittenHead } = this
 

@@ -22,8 +22,8 @@ const congestionMemory: Milliseconds = 10_000
 /** If the cluster applies at most this much while a command is in flight, the command is "quiet": it met no queue. */
 const quietBytes = 64 * 1024
 /**
- * The window is computed mostly from this member's own load, but to this share from the load of the whole cluster. That
- * makes the members converge on equal windows.
+ * The window is computed from a blend of two loads: three quarters of this member's own, and one quarter of the whole
+ * cluster's. The second part is the same for all members, which makes them converge on equal windows.
  */
 const clusterWeight = 0.25
 
@@ -36,8 +36,9 @@ const clusterWeight = 0.25
  * `landed` when the command has been applied. A slow landing shrinks the window, and a fast one may enlarge it.
  *
  * Only a delay that grows with the load counts. Round trips and the syncs of this member's disk delay a small command
- * as much as a large one, so a smaller window would only lower the throughput. The caller passes that part of the
- * latency as `unavoidable`.
+ * as much as a large one, so a smaller window would only lower the throughput. There are two estimates of that fixed
+ * delay: the caller passes one as `unavoidable`, and this class measures `baseLatency`. The _usual latency_ is twice
+ * the larger one.
  *
  * For example, if a command usually takes 20 ms, congestion begins when one takes more than 520 ms (`toleratedDelay`
  * more). The window is then sized for a latency of 270 ms (`congestedDelay` more), until the congestion is over.
@@ -59,7 +60,10 @@ export class FlightWindow {
     return now < this.congestedUntil
   }
 
-  /** Returns how many bytes may be in flight. `operationBytes` is the mean size of the operations that are waiting. */
+  /**
+   * Returns how many bytes may be in flight. A command is a batch of client operations, and `operationBytes` is the
+   * mean size of those that are waiting.
+   */
   size(now: Milliseconds, unavoidable: Milliseconds, operationBytes: number): number {
     if (this.isCongested(now)) return this.learnedBytes
 
@@ -72,7 +76,7 @@ export class FlightWindow {
     const { applyTime, operations } = this.recentCost
     if (applyTime === 0) return networkLimit
 
-    // This is the number of operations that fit into `toleratedLatency` at the recent speed, times their size.
+    // For example, if 100 operations took 50 ms, then 1,000 fit into 500 ms. At 1 KB each, the limit is 1 MB.
     const stateMachineLimit = (operationBytes * operations * toleratedLatency) / applyTime
     return Math.min(networkLimit, stateMachineLimit)
   }
@@ -119,8 +123,10 @@ export class FlightWindow {
     unavoidable: Milliseconds,
     isShedding: boolean,
   ): void {
-    // Split the command's latency into the time that the state machine was busy, and all other waiting.
+    // How much the cluster has applied while the command was in flight, including the command itself.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
+
+    // Split the command's latency into the time that the state machine was busy, and all other waiting.
     const applying = applyTime - flight.applyTime
     const waiting = Math.max(0, now - flight.at - applying)
     const latency = applying + waiting
@@ -146,7 +152,8 @@ export class FlightWindow {
     const isWindowInUse = flight.bytes >= this.learnedBytes / 2
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
-    // Find the load that would have taken exactly the allowed time.
+    // Find the load that would have taken exactly the allowed time, assuming that latency grows in proportion to load.
+    // The latency counts as at least 1 ms, to avoid a division by zero.
     const loadBytes = (1 - clusterWeight) * flight.bytes + clusterWeight * clusterBytes
     const fittingBytes = (loadBytes * allowedLatency) / Math.max(latency, 1)
 
@@ -165,7 +172,8 @@ export class FlightWindow {
     const confirmedLatency = Math.min(latency, this.lastQuiet.latency)
     this.lastQuiet = { latency, at: now }
 
-    // If even quiet commands have become this much slower, then what looked like congestion was not caused by the load.
+    // If even quiet commands exceed the old limit for congestion (twice the base latency, plus the tolerated delay),
+    // then the load was not the cause. So the congestion is declared over.
     if (confirmedLatency > 2 * this.baseLatency + toleratedDelay) this.congestedUntil = -Infinity
     this.baseLatency = confirmedLatency
   }

@@ -22,13 +22,17 @@ export const earlySendsTimer = 'links'
 const linkRetryAfter = 50
 
 interface MessageLinksParts<Message, Durable> {
+  /** The node's access to its network, clock and log. */
   readonly ports: Ports
   readonly codec: Codec<Message, Durable>
   /** Whether a message waits for a link that has not opened yet. Otherwise it is lost. */
   readonly waitsForLinks?: boolean
 }
 
-/** Sends a participant's messages as frames on the links to its peers, and decodes the frames that arrive. */
+/**
+ * The network side of a _participant_, the object that runs one node of a protocol. It encodes each message as a
+ * _frame_ with a checksum, sends that on a link to the peer, and decodes the frames that arrive.
+ */
 export class MessageLinks<Message, Durable> {
   private readonly parts: MessageLinksParts<Message, Durable>
   private readonly timers: Timers
@@ -64,7 +68,7 @@ export class MessageLinks<Message, Durable> {
     this.earlySends.forget(peer)
   }
 
-  /** Decodes a peer's frame, which has its link's wire `version`. Returns undefined if the frame is damaged. */
+  /** Decodes a peer's frame. `version` is that of the format used on its link. Returns undefined if it is damaged. */
   decode(from: NodeId, frame: Uint8Array, version: number | undefined): Arrival<Message> | undefined {
     const { ports, codec } = this.parts
     try {

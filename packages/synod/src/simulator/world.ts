@@ -85,16 +85,21 @@ export interface SentFrame {
  * - A frame is one encoded message. A link is one direction between two nodes, and is named `from>to`.
  * - As in production, a node can send to a peer only after a handshake. Its `welcomedBy` lists the peers that have
  *   accepted one, and its `contacts` lists the addresses of those that it wants to reach.
+ * - A frame travels on one of three channels: `urgent` for votes and heartbeats, `bulk` for entries, or `snapshot`.
+ * - A bottleneck is a link, disk or state machine that is slow by design. Unlike a fault, it is not a passing event.
+ * - The `ports` are the interfaces through which a process uses its disk, clock and network.
  *
  * Every event of a process goes through `deliver`, which runs it at once or queues it while the node is busy. `enter`
  * and `act` are shorthands that create the event from a function.
  */
 export class World<Simulated extends SimulatedNode> {
+  /** The simulated time, with the events that are due later. */
   readonly schedule: Schedule = new Schedule()
   readonly options: WorldOptions<Simulated>
   /** Provides a separate random stream for each purpose. */
   readonly draws: Draws
   readonly bottlenecks: VirtualBottlenecks
+  /** Copies each frame that is sent, because the sender reuses its buffer. */
   private readonly frameCopies = new Copies()
   private readonly eventLoop: EventLoop<Simulated> = new EventLoop(this)
   private readonly handshakes: Handshakes<Simulated>
@@ -128,6 +133,7 @@ export class World<Simulated extends SimulatedNode> {
       nodes: this.nodes,
       linkBetween: (node, to) => this.linkBetween(node, to),
       isCut: (link) => this.isLinkCut(link),
+      // A handshake travels like a frame of 0 bytes: through the bottleneck, and then with the link's random latency.
       arrivalTime: (sender, link) => this.transmit(sender, link, 0) + link.latency(),
       runAt: (node, life, sender, action) => this.enter(node, life, traced.start, sender.number, action),
     })
@@ -148,6 +154,7 @@ export class World<Simulated extends SimulatedNode> {
 
     const skew = this.options.skew?.(id) ?? 0
     if (skew > 0) this.count('skew')
+    // The alarm rings only later, so its callback can refer to `node`, which the line after it creates.
     const onAlarm = (): void => this.enter(node, node.life, traced.alarm, noDetail, () => node.member?.alarm())
     const node: VirtualNode<Simulated> = new VirtualNode(id, this.nodes.size, disk, this.schedule, skew, onAlarm)
     this.nodes.set(id, node)
@@ -162,6 +169,8 @@ export class World<Simulated extends SimulatedNode> {
 
   private newLink(from: NodeId, to: NodeId): VirtualLink {
     const link: VirtualLink = new VirtualLink(from, to, this.options.latency ?? defaults.latency, this.draws, {
+      // The link calls this at once when a frame is sent, for each copy that will arrive. `trace.count` is the number
+      // of the event in which it is sent.
       arrives: (at, frame) => {
         this.frameBeingSent?.arrivals.push(at)
         this.schedule.add(at, new FrameArrival(this, this.node(to), from, frame, this.trace.count))
@@ -294,12 +303,16 @@ export class World<Simulated extends SimulatedNode> {
     this.requireHandshake(peer, from)
   }
 
-  /** Tells `peer` that the connection from `node` has closed, if it uses fast failover and the link is not cut. */
+  /**
+   * Tells `peer` that the connection from `node` has closed, unless the link is cut. Only a peer with `fastFailover` is
+   * told. With that option, it starts an election as soon as its leader's connections close.
+   */
   private reportClosed(node: VirtualNode<Simulated>, peer: VirtualNode<Simulated>): void {
     const { member, life } = peer
     const link = this.linkBetween(node, peer.id)
     if (member?.options.fastFailover !== true || this.isLinkCut(link)) return
 
+    // The link counts its handshakes, so a higher count on arrival means that the sender has connected again.
     const { handshakes } = link
     const closing = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
       // Like the real transport, ignore the end of a connection that a newer one has replaced.
@@ -364,6 +377,8 @@ export class World<Simulated extends SimulatedNode> {
       return (slowTime ?? usualTime) + this.bottlenecks.syncTime(node.id)
     }
 
+    // The disk uses these callbacks to delay each operation (`schedule`), and to report one that has changed it
+    // (`happened`).
     disk.world = {
       random: stream,
       alive: () => node.lives(life),
@@ -403,11 +418,12 @@ export class World<Simulated extends SimulatedNode> {
       links: {
         send: (to, channel, parts) => node.lives(life) && this.send(node, to, channel, parts),
         // The reported round trip covers only the link's bottleneck. Random latency and faults are left out, so to the
-        // process they look like jitter and loss.
+        // process they look like jitter and loss. `significantRoundTrip` turns a very short one into 0.
         roundTrip: (to) => {
           if (!node.welcomedBy.has(to)) return 0
           return significantRoundTrip(this.bottlenecks.roundTrip(this.linkBetween(node, to).name))
         },
+        // The age of the oldest bulk frame whose arrival the peer has not confirmed yet.
         backlog: (to) => {
           if (!node.welcomedBy.has(to)) return 0
           return this.bottlenecks.backlog(this.linkBetween(node, to).name, node.clock.worldTime)
@@ -461,6 +477,7 @@ export class World<Simulated extends SimulatedNode> {
     this.frameBeingSent = undefined
 
     if (report !== undefined) this.onSent?.({ from: node.id, to, number: link.sent - 1, bytes: frame, ...report })
+    // A bulk frame counts toward the link's `backlog` until the peer's confirmation would be back.
     if (channel === 'bulk') this.bottlenecks.expectReceipt(link.name, node.clock.worldTime)
     return true
   }

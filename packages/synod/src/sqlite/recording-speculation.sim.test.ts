@@ -14,6 +14,8 @@ import { Connection } from './connection.ts'
 // Goal: a speculation copes with the loss of SQLite's transaction, and leaves none open. `run` applies SQL as an
 // ordinary command, `save` commits to the file, and `contentsOf` returns all rows.
 
+// A store keeps one transaction open from its first command until the next `save`. So a speculation may begin inside a
+// transaction, and each row sets up one such starting point.
 test.each<[string, (store: Store) => void]>([
   ['no transaction', () => undefined],
   ['a transaction with a command', (store) => run(store, `INSERT INTO t (v) VALUES ('unsaved')`)],
@@ -24,6 +26,7 @@ test.each<[string, (store: Store) => void]>([
   save(leader, 1)
   prepare(leader)
   const insert: Work = (db) => db.prepare('INSERT INTO t (v) VALUES (random())').run()
+  // This query reads a corrupt full-text index. It fails, and SQLite then rolls back the whole transaction.
   const loseTransaction: Work = (db) => db.prepare(rankedQuery).all()
   const walBytes = (): number => statSync(join(directory, 'state.sqlite-wal')).size
   const walBytesBefore = walBytes()

@@ -13,7 +13,10 @@ import type { Database, SqlValue } from './database.ts'
 // save. Method: random commands on a leader with a real file and with runs in flight, and on a follower that saves at
 // other times. `replay` itself compares the rows, and fails if they differ.
 
-/** Violates UNIQUE, which ends the whole transaction under `OR ROLLBACK`. SQLite ignores the byte order mark. */
+/**
+ * Violates UNIQUE, which ends the whole transaction under `OR ROLLBACK`. A command must not say that, so this statement
+ * hides it from Synod behind a byte order mark, which SQLite ignores.
+ */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (?), (1), (1)'
 
 /**
@@ -42,9 +45,13 @@ const statements = [
 ]
 const parameters = [0, -0, 1, 2, 0.5, Number.NaN, Infinity, 2n ** 62n, 'a', 'a\0b', '\udc00', Buffer.of(1), null, true]
 const methods = ['run', 'get', 'all'] as const
-/** What a command can do next. Most actions run a statement, which reads its integers as bigints or as numbers. */
+/**
+ * What a command can do next: draw a random number, nest a transaction, or run a statement that reads its integers as
+ * bigints or as numbers. The last two are repeated to make them more likely.
+ */
 const actions = ['draw', 'nest', 'bigints', 'numbers', 'bigints', 'numbers', 'bigints', 'numbers'] as const
 
+/** `choose(dice, n)` returns a random integer from 0 to n - 1. So `choose(dice, 4) === 0` is true one time in four. */
 function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
   return items[choose(dice, items.length)] as Item
 }

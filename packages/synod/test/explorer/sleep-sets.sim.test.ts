@@ -5,10 +5,12 @@ import { explorableChandraToueg } from '../../src/lab/chandra-toueg/chandra-toue
 import { explorablePaxos } from '../../src/lab/paxos/paxos-model.ts'
 import { explorableRaft } from '../../src/lab/raft/explorable-raft.ts'
 
-// Sleep sets prune transitions that only reorder independent events, so they must not change the states reached.
-// Goal: a search with sleep sets misses nothing. Method: search each actor model with small bounds that make events
-// interact: crashes, delayed syncs, random choices, bounded timers and duplicates. A search takes only real
-// transitions, so an equal number of states implies the same states. Violations are compared by name.
+// The model checker visits every state of a protocol. If the events x and y are independent, then "x, y" and "y, x"
+// lead to the same state. _Sleep sets_ are a technique to try only one of those orders.
+//
+// Goal: a search with sleep sets misses nothing. Method: search each model with and without them, with small bounds
+// that make events interact: crashes, delayed syncs, random choices, bounded timers and duplicates. Sleep sets can only
+// leave states out, so an equal number of states implies the same states. Violations are compared by name.
 
 type Bounds = readonly [name: string, chosen: Readonly<Record<string, number>>]
 

@@ -16,7 +16,10 @@ import { BulkWriteCall } from './bulk-write-call.ts'
 
 // A response with many keys is built in steps, one per tick of the event loop, so that it does not block the member. It
 // must equal the response that is built at once, although `respondDuringWrites` changes, deletes and compacts keys
-// between the steps. `rangeOfAll` is a request for all keys, and `keyName(i)` is the name of the i-th.
+// between the steps. It returns the response in base64.
+//
+// The node starts with `keyCount` keys. `keyName(i)` is the name of the i-th, `deletionOf(from, to)` deletes those with
+// these numbers, and `rangeOfAll` is a request for all keys.
 
 const rangeOfAll = (options: Partial<RangeRequest> = {}): RangeRequest =>
   rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0), ...options })
@@ -104,6 +107,8 @@ test('a range in a transaction sees the writes before it and none after it', asy
     const waiting = new BulkWriteCall(etcd, call)
     // Without a limit on the keys per step, `beginFor` completes the transaction and returns its result.
     const keysPerStep = Infinity
+    // `pairsMax` limits the key-value pairs in the result. The store hands long lists of pairs to the last argument,
+    // which reads them later, in steps.
     const result = store.beginFor(txn, keysPerStep, waiting.pairsMax, waiting)
     waiting.applied(result ?? expect.unreachable())
   })

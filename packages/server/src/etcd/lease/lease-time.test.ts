@@ -3,8 +3,12 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { features } from '../cluster/features.ts'
 import { askForTime } from './lease-time.ts'
 
-// A follower asks the leader to renew a lease, and asks again every 500 ms. The lessor's method for that is
-// `askAfterRead` if the leader supports lease queries, and otherwise `ask`. Here, a stub of it takes 900 ms to respond.
+// A follower asks the leader to renew a lease, and asks again every 500 ms. It does so through its _lessor_, the part
+// of a member that manages leases. The lessor's method is `askAfterRead` if the leader has published the feature
+// `leaseQueries`, and otherwise `ask`.
+//
+// Here, a stub of that method takes 900 ms to respond. So the first response arrives while a second request is in
+// flight, and the caller must still get exactly one answer.
 
 const ttlSeconds = 10
 

@@ -26,7 +26,9 @@ interface Queued {
  * - If the client is slow, the writer waits until the client has caught up, and then until the next tick.
  */
 export class JsonWriter {
+  /** The HTTP request. Its `guard` runs a function, and if that throws, logs the error and fails only this request. */
   private readonly exchange: Pick<Exchange, 'guard'>
+  /** The response's body. Its `write` always takes the text, but returns false if the client is slow. */
   private readonly body: AnswerInParts
   private readonly drained: () => void
   private readonly queue: Queued[] = []
@@ -40,6 +42,7 @@ export class JsonWriter {
   /** Starts the response. After `write` has returned false, `drained` is called when everything has been written. */
   constructor(exchange: Pick<Exchange, 'begin' | 'guard'>, drained: () => void = () => {}) {
     this.exchange = exchange
+    // This is called some time after `body.write` has returned false, when the client can take more.
     const onClientCaughtUp = (): void => this.resumeInNextTick()
     this.body = exchange.begin(200, { 'content-type': 'application/json' }, onClientCaughtUp)
     this.drained = drained
@@ -66,6 +69,7 @@ export class JsonWriter {
     if (this.queue.length === 0) return
 
     const text = this.takeText()
+    // This line does the writing. An empty text is not written, so it cannot show the client to be slow.
     const isClientKeepingUp = text === '' || this.body.write(text)
     const hasMore = this.queue.length > 0
     if (!hasMore && this.isEnding) return this.body.end()
@@ -85,6 +89,7 @@ export class JsonWriter {
 
       this.isWaiting = false
       this.exchange.guard(() => this.step())
+      // If the step has not begun another wait, all is written. After `end`, the caller has nothing more to write.
       if (!this.isWaiting && !this.isEnding) this.drained()
     })
   }

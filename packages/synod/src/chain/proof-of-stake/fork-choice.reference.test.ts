@@ -3,14 +3,20 @@ import { join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { heaviestHead, laterVote, type Checkpoint, type LatestVote, type VotedBlock } from './fork-choice.ts'
 
-// Goal: the head matches Lighthouse's fork choice tests after each step. Method: their 49 expected heads, as data.
+// Goal: Synod chooses the same head of the chain as Lighthouse, an Ethereum client. Method: replay Lighthouse's fork
+// choice tests, which add blocks and votes, and expect 49 heads along the way.
+//
+// As in Ethereum, a `root` is the ID of a block, and a checkpoint is the block at the boundary of an epoch. The search
+// for the head starts at the `justified` checkpoint, and skips branches that conflict with the `finalized` one.
 
+// `published` has the folders with other projects' test data.
 const folder = join(inject('published')['fork-choice'] ?? '', 'fork-choice')
 
 interface PublishedCheckpoint {
   readonly epoch: number
   readonly root: number
 }
+/** One step of a test. It has only the fields that `replay` reads for its `op`. */
 interface Operation {
   readonly op: 'block' | 'vote' | 'findHead' | 'prune'
   readonly root: number

@@ -4,7 +4,7 @@
 //   height.
 // - `tree.arrivals` counts the blocks that have been added to the tree.
 // - `applied` lists the blocks of the node's current chain, oldest first.
-// - `open` lists the blocks of all branches that are not final yet.
+// - `open` lists the IDs of the blocks that are not final yet, on all branches.
 
 import type { BlockId } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
@@ -31,6 +31,7 @@ export function trackNewBlocks(): (node: Node) => readonly Entry[] {
     const firstUnseenIndex = applied.findLastIndex((block) => seen.has(block.id)) + 1
     const candidateIds = new Set([...applied.slice(firstUnseenIndex).map((block) => block.id), ...open])
     const unseenIds = [...candidateIds].filter((blockId) => !seen.has(blockId))
+    // An ID without an entry in the tree is skipped.
     const entries = unseenIds.flatMap((blockId) => tree.entries[blockId] ?? [])
 
     for (const { block } of entries) seen.add(block.id)

@@ -3,8 +3,11 @@ import type { Message, PbftState, Request } from '../../protocols/pbft/index.ts'
 import { requestOf } from '../../protocols/pbft/requests.ts'
 
 /**
- * The requests that a backup knows other replicas to have. A request counts as "given" to a replica if the backup has
- * sent it there, or has seen that replica order it as the primary.
+ * Tracks, for one PBFT backup, which requests the other replicas are known to have. The simulator's `BlameCheck` needs
+ * that, because a backup may blame the primary only for delaying a request that the primary was given.
+ *
+ * A request counts as "given" to a replica if the backup has sent it there, or has seen that replica order it as the
+ * primary.
  *
  * The member that makes a request is its `origin`, and numbers its requests in order, in their field `sequence`. So it
  * is enough to keep the highest number for each replica and origin.

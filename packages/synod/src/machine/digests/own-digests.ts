@@ -16,15 +16,15 @@ interface Work {
   readonly source: DigestSource
   /** The checksum of Synod's own part of the state: timers, idempotency keys, events and clients. */
   readonly systemSum: number
-  /** A digest is _urgent_ if some member serves no calls until it has been compared. */
+  /** A digest is _urgent_ if some member waits for the comparison, and serves no calls until then. */
   readonly isUrgent: boolean
   /** Whether any step of the computation has been done. */
   hasBegun: boolean
 }
 
 /**
- * A fully upgraded cluster has the rule `comparisonOnRequest`. With it, the schedule applies only to this many first
- * commands, when most bugs show up. After them, a digest is computed only on request or after a migration.
+ * Once all members are upgraded, the state has the flag `rules.comparisonOnRequest`. Scheduled digests then stop after
+ * this many commands, by which time most bugs have shown up. Later digests follow only a request or a migration.
  */
 const earlyCommands = 1000
 
@@ -32,8 +32,13 @@ const earlyCommands = 1000
  * A digest is a checksum of the state after a log entry, which members compare to detect divergence. This class decides
  * after which entries this member computes one, and computes it in steps while commands continue.
  *
- * A digest is due in three cases: by a schedule that all members share, after a migration, and when a member has
- * requested one through the log. Only one digest is computed at a time, and a new one replaces the one in progress.
+ * A digest is due in three cases:
+ *
+ * - The schedule that all members share calls for one: after 1 command, then 2, 4, 8, and so on, at growing intervals.
+ * - A migration has brought the state to a new version of the user's code.
+ * - A member has requested one through the log.
+ *
+ * Only one digest is computed at a time, and a new one replaces the one in progress.
  */
 export class OwnDigests {
   private readonly state: MachineState
@@ -42,7 +47,7 @@ export class OwnDigests {
    * replays a long log computes no digests for the old requests in it.
    */
   private requestedIndex: Index = 0
-  /** Whether that request is urgent. It also is if it has replaced an urgent request that was not served yet. */
+  /** Whether that request is urgent, or has replaced an urgent request that was not served yet. */
   private isRequestUrgent = false
   private work: Work | undefined
 
@@ -81,6 +86,9 @@ export class OwnDigests {
   /**
    * Returns whether a digest that begins after the entry at `index` is urgent. Whoever waits for an urgent digest must
    * get one, so urgency passes from a request to its digest, and from a digest to the one that replaces it.
+   *
+   * For example, entry 10 is an urgent request, and entry 12 a migration. If the digest for 10 is still being computed
+   * at 12, it is dropped, and the digest for 12 is urgent in its place.
    */
   private takeUrgency(index: Index): boolean {
     const replacesUrgentDigest = this.isUrgent
@@ -99,9 +107,9 @@ export class OwnDigests {
     const { schedule, commands, rules } = this.state
     if (!advanceIfDue(schedule, commands)) return false
 
-    // Under load, members cannot finish every scheduled digest, and each would finish digests for different indexes.
-    // Those cannot be compared. Worse, the cluster keeps only the digests for the newest indexes, so they would push
-    // out the ones that can be compared.
+    // Scheduled digests stop because they do harm under load. No member can finish them all, so one might report the
+    // digest for index 5,000, and another that for 6,000. Those cannot be compared. Worse, the cluster keeps only the
+    // reports for the two newest indexes, so such reports would push out the ones that can be compared.
     if (rules.comparisonOnRequest && commands > earlyCommands) return false
 
     // A scheduled digest does not interrupt one that is partly computed. It does replace one that has not had a step
@@ -141,8 +149,11 @@ export class OwnDigests {
 
 /**
  * Mixes `systemSum`, the checksum of Synod's own part of the state, into a digest. `systemSum` is 0 while that part is
- * empty. A digest has up to two checksums, `sum` and `content`, and two states count as equal if either one matches.
- * So `systemSum` must go into both.
+ * empty.
+ *
+ * A digest's `sum` is the checksum of the state's snapshot. Where equal states can have different snapshots, the digest
+ * also has `content`, a checksum that does not depend on the snapshot's format. Two states count as equal if either one
+ * matches, so `systemSum` must go into both.
  */
 function withSystemSum(systemSum: number, digest: CountedDigest): CountedDigest {
   if (systemSum === 0) return digest

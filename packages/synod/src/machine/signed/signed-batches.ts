@@ -10,6 +10,7 @@ export type VerifyBatch = (batch: CommandBatch) => boolean
 
 /** The parts of the replicated state that batches use. */
 interface BatchHost {
+  /** Synod's own part of the state, as opposed to the user's. */
   readonly system: SystemState
   /** How many commands the cluster has applied so far. */
   readonly commands: number
@@ -46,8 +47,11 @@ export class SignedBatches {
 
   /**
    * Applies the batch, and returns its encoded outcomes. Returns undefined if it is forged, was applied before, or is
-   * so old that the table cannot tell. `applyCommand` applies one command, and postpones it by throwing `Postponed`.
-   * Its `signer` is the client's public key in PEM format.
+   * so old that the table may have forgotten it.
+   *
+   * `applyCommand` applies one command, and gets the client's public key in PEM format as `signer`. It may postpone the
+   * command by throwing `Postponed`. That exception passes through this method, and leaves `progress` set for the
+   * retry.
    */
   apply(batch: CommandBatch, applyCommand: (text: string, signer: string) => Outcome): string[] | undefined {
     const { host } = this
@@ -58,6 +62,7 @@ export class SignedBatches {
     const { commandsBefore, outcomes } = this.progress
 
     const signer = pemOf(batch.head.signer)
+    // Skip the commands that already have an outcome from an earlier attempt.
     for (const text of batch.commands.slice(outcomes.length)) outcomes.push(applyCommand(text, signer))
     this.progress = undefined
 
@@ -82,6 +87,7 @@ export class SignedBatches {
    */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
+    // The table's `length` is the size of the outcomes that it stores, and not the number of its records.
     const hasSpace = signers.length < options.limits.clientsLength
     const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
@@ -106,7 +112,10 @@ export class SignedBatches {
   }
 }
 
-/** The table treats a whole batch as one call, of a client that is named by both its key and its ID. */
+/**
+ * The table treats a whole batch as one call, of a client that is named by both its key and its ID. `sequence` numbers
+ * the client's batches, and `lowest` is the number of the oldest one for which the client still waits.
+ */
 function asClientCall({ signer, id, sequence, lowest, since }: BatchHead): ClientCall {
   return { id: `${signer} ${id}`, sequence, lowest, since }
 }

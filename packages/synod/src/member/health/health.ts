@@ -24,7 +24,10 @@ type Core = Pick<
   | 'syncTimes'
 >
 
-/** `candidacy` returns what this member says about itself as a possible leader. */
+/**
+ * What the member's other parts tell this class. `OwnFacts` covers its disk and its reads. `candidacy` returns what
+ * this member says about itself as a possible leader, such as its priority.
+ */
 type Parts = OwnFacts & { candidacy(): Candidacy }
 
 /** A query carries a survey ID. This ID marks a routine query, which is not part of any survey. */
@@ -32,7 +35,10 @@ const routineQuery = 0
 
 /**
  * Tracks the condition of every member, and the number of failures that the cluster tolerates. Leadership transfers,
- * membership changes and the host's health endpoints rely on it.
+ * membership changes and the health endpoints of the _host_, the program that runs this member, rely on it.
+ *
+ * A _condition_ is one word, such as `healthy`, `lagging`, `disk-full` or `unreachable`. The table `conditions` says
+ * for each whether the member still `votes`, that is, helps to commit entries.
  *
  * Members exchange health reports in three ways:
  *
@@ -42,13 +48,17 @@ const routineQuery = 0
  *   record. The response proves that the peer's disk worked after the question was asked.
  */
 export class Health {
+  /** Works out this member's own condition. */
   readonly own: OwnHealth
+  /** Works out each peer's condition, from its reports or its silence. */
   readonly peers: PeerHealth
   /** Each peer's track record as a possible leader. */
   readonly candidates: Candidates = new Candidates()
   /**
-   * Whether members exchange health reports. That has no option of its own, and is turned on by `watermarks`. Without
-   * reports, the condition of a peer is `unknown`, and no timer calls `check`: the host program must do that.
+   * Whether members exchange health reports, as they do by default. That has no option of its own. It comes with the
+   * option `watermarks`, by which members tell each other how far they have written their journals.
+   *
+   * Without reports, the condition of a peer is `unknown`, and no timer calls `check`: the host must do that.
    */
   readonly isShared: boolean
   /** Increases whenever a peer's condition may have changed. An observer needs to call `view` again only then. */
@@ -91,7 +101,7 @@ export class Health {
     return this.peers.conditionOf(id, trustedLeader)
   }
 
-  /** The round trip to the most distant peer, or 0 if all are near. */
+  /** The round trip to the most distant peer. A round trip of only a few milliseconds counts as 0. */
   get longestRoundTrip(): Milliseconds {
     return Math.max(0, ...this.others.map((id) => this.core.links.roundTrip(id)))
   }
@@ -141,14 +151,19 @@ export class Health {
     const { status } = this.core
     const spareHealthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
     const spareVoting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
+    // Only healthy voters can make the result positive, and only a lack of working votes can make it negative.
     const tolerance = Math.max(spareHealthy, Math.min(0, spareVoting))
 
     // Voters that are cut off from the leader look healthy to each other, although none of them receives its entries.
+    // So a member that knows no leader, and has lost touch with a quorum, never reports that a voter can be spared.
     const isLeaderless = status.leader === undefined && this.own.isQuorumLost
     return isLeaderless ? Math.min(0, tolerance) : tolerance
   }
 
-  /** Returns by how many the voters that pass the test `counts` exceed a quorum. It is negative if they are too few. */
+  /**
+   * Counts the voters for which `counts` is true, and subtracts the size of a quorum. During a membership change, the
+   * old (`outgoing`) voters need a quorum too, and the lower of the two results is returned.
+   */
   spare(membership: Pick<Membership, 'voters' | 'outgoing'>, counts: (id: NodeId) => boolean): number {
     return spareVoters(membership, this.core.engine.faultModel.quorum, counts)
   }
@@ -206,6 +221,7 @@ export class Health {
     const { timers, options, engine, status } = this.core
     this.revision++
     this.own.check()
+
     // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came. Without
     // health reports, the probe is skipped while the disk is full: the condition is `disk-full` whatever the result.
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
@@ -215,9 +231,10 @@ export class Health {
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
 
-    // A peer of an earlier release answers no query, so it is judged by its consensus messages. Silence means a failure
-    // only while every working peer sends those to this member. That is so if this member leads, because peers respond
-    // to its heartbeats, and if there is no leader, because peers then campaign.
+    // A peer of an earlier release answers no query, so it counts as failed if its consensus messages stop. But that is
+    // fair only while this member can expect such messages from every working peer. There are two such cases:
+    // - This member leads, so its peers respond to its heartbeats.
+    // - There is no leader, so its peers campaign.
     const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
     this.peers.check(this.others, engineHearsAll)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
@@ -302,6 +319,7 @@ export class Health {
   private syncAndRespond(to: NodeId, survey: number): void {
     const { effects, engine } = this.core
     this.waitingForSync.add(to)
+    // A mark is the engine's small record for this purpose. A checkpoint, which restates its state, does as well.
     effects.persist(engine.mark?.() ?? engine.checkpoint())
     effects.onceDurable(() => {
       this.waitingForSync.delete(to)
@@ -324,6 +342,7 @@ export class Health {
 
     const candidate = this.candidates.of(from)
     candidate.candidacy = report.candidacy
+    // A peer's priority counts only after a _probation_: a number of checks in a row at which it was healthy.
     if (report.condition !== 'healthy') candidate.restartProbation()
   }
 
@@ -335,7 +354,8 @@ export class Health {
     this.core.syncTimes.disconnected(id)
     this.updateAbsent()
     this.candidates.of(id).restartProbation()
-    // A leadership transfer or a survey may be waiting for this peer. They notice its absence in the next flush.
+    // A leadership transfer or a survey may be waiting for this peer. They notice its absence in the next flush, the
+    // work that the member does at the end of a tick.
     if (this.isShared) this.core.scheduleFlush()
   }
 

@@ -6,9 +6,15 @@ import type { Ballot, Proposal } from './messages.ts'
 import { initialState, type PaxosState } from './state.ts'
 
 // Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not.
-// In the messages, `2.a` is a's ballot in round 2, and `x/1` is the value x. A null promise reports no accepted value.
+//
+// In a node's state, `promised` and `accepted` belong to its acceptor, and `votes` and `chosen` to its learner.
+// `attempt` is its proposer's current ballot, with the promises received so far. A null promise reports no accepted
+// value.
+//
+// In the messages, `2.a` is a's ballot in round 2, and `0.` is the initial ballot, before any promise. `x/1` is the
+// value x.
 
-/** A node with these differences from the initial state, in memory and on disk. */
+/** A node with these differences from the initial state, in memory and on disk. A restart raises its `incarnation`. */
 function node(
   id: string,
   state: Partial<PaxosState>,

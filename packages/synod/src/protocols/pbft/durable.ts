@@ -26,10 +26,14 @@ import { extendedHistory, nullRequest } from './statements.ts'
 // A PBFT replica's persistent state changes only by applying ("folding") a journal record. The same code runs when a
 // record is created and when the journal is replayed, so a restart arrives at the same state.
 //
-// The journal consists of segments. Each begins with a "head", a record that holds all persistent state except the
-// decided requests. A "configuration" is a numbered period with one set of voters, and a "slot" is the state for one
-// sequence number. `state.replicas` lists the replicas that vote now. A replica is "joining" while its membership is
-// empty, which it is until a peer has sent it a snapshot.
+// - The journal consists of segments. Each begins with a "head": a record that holds all persistent state except the
+//   decided requests.
+// - A "configuration" is a numbered period with one set of voters. `state.replicas` lists the current ones.
+// - A "slot" is the state for one sequence number, that is, for one position in the log.
+// - A "checkpoint" is a replica's vote on the history up to a sequence number. It is "stable" once a quorum agrees.
+// - The field `executed` of a head or a snapshot holds what the requests so far have established, such as the
+//   membership.
+// - A replica is "joining" while its membership is empty, which it is until a peer has sent it a snapshot.
 //
 // A damaged disk leaves a gap in the journal. The replica then goes through a "repair": it starts over, and catches up
 // from its peers without voting. The journal of a repaired replica is replayed like this:
@@ -80,8 +84,9 @@ export function repairAhead(state: PbftState): Repair | undefined {
   // A replica that catches up from a peer's snapshot has no membership until it has installed the snapshot.
   if (isJoining(state)) return repair
 
-  // A replica that replays the peers' log from the first request passes through outdated peer addresses. The
-  // replay has caught up when the replica executes a request that it signed after the loss. That sets `bound`.
+  // Without a snapshot, the replica replays the peers' log from the first request, and so passes through outdated peer
+  // addresses. It has caught up once it executes a request that it signed after the loss. Only then does it know
+  // `bound`, the highest position at which it may have cast a lost vote. So an unset `bound` means "still behind".
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
   return isReplaying ? repair : undefined
 }
@@ -122,7 +127,10 @@ function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
   }
 }
 
-/** A head is newer than all records before it, so its voters are taken even if they are of the same configuration. */
+/**
+ * Chooses between the voters that the head names and those that `repair` has remembered so far. A head is newer than
+ * all records before it, so its voters win even if they are of the same configuration.
+ */
 function skipHead(state: PbftState, repair: Repair, head: Head, namedVoters: KnownVoters): void {
   // The record with the cluster's initial membership may have been in the gap.
   state.first ??= head.first
@@ -150,7 +158,7 @@ function apply(pbft: Folding, record: Durable): void {
       return
     }
     case 'voting':
-      // The range of sequence numbers for which the replica may send prepares before they are on disk.
+      // In this view, and up to the sequence number `through`, the replica may send prepares before they are on disk.
       state.voting = { view: record.view, through: record.through }
       return
     case 'prepared':
@@ -255,6 +263,7 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   // A duplicate, or a request from a former member, takes up its sequence number but has no effect.
   const takesEffect = request !== undefined && isMember(state, request.command.origin) && !isExecuted(state, request)
   if (takesEffect) {
+    // `origin` is the member that has made the request. It numbers its own requests, in `command.sequence`.
     state.lastExecuted[request.command.origin] = request.command.sequence
     // A request holds either client operations, or its member's own metadata, called its "contact".
     if (request.content === 'contact') state.membership = withContact(state.membership, request, options)
@@ -264,8 +273,8 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   state.history = extendedHistory(env, state.history, digest)
   state.bytesSince += request?.command.bytes.length ?? 0
 
-  // Members consent to a membership change in their metadata. Also, a new member becomes a voter with its first
-  // request.
+  // Two kinds of requests can change the membership. One is new metadata, because that is where a member states its
+  // consent to a change. The other is a new member's first request, with which it becomes a voter.
   const mayChangeMembership = takesEffect && (request.content === 'contact' || state.membership.joining.length > 0)
   if (mayChangeMembership) considerChange(pbft, sequence)
 
@@ -308,7 +317,10 @@ function withContact(
   return applyMembershipSteps(membership, [{ id: command.origin, become: 'same', contact }])
 }
 
-/** Makes this the latest snapshot. One that is ahead of this replica's decisions must have come from a peer. */
+/**
+ * Makes this the latest snapshot. One that is ahead of this replica's decisions must have come from a peer, and
+ * replaces the log. Otherwise the log is only shortened, up to the sequence number `through`.
+ */
 function foldSnapshot(state: PbftState, snapshot: Snapshot, through: number): void {
   state.snapshot = snapshot
 
@@ -453,6 +465,7 @@ export function assertForward(state: PbftState, record: Durable): void {
       return assert(accepted.view === view && accepted.digest === digest, 'the certificate must match the pre-prepare')
     }
     case 'stable':
+      // "Low watermark" is the PBFT paper's name for the sequence number of the stable checkpoint.
       return assert(record.stable.sequence > state.stable.sequence, 'the low watermark must increase')
     case 'viewChange':
       return assert(record.viewChange.view > state.view, 'a view may be requested only once')
@@ -466,6 +479,8 @@ export function assertForward(state: PbftState, record: Durable): void {
     case 'snapshot': {
       const { snapshot, through } = record
       const { index } = snapshot.id
+      // A view change may need any request after the stable checkpoint, so a snapshot must not go beyond that. One from
+      // a later configuration may, because the views of this configuration are then over.
       const isFromLaterConfiguration = isJoining(state) || snapshot.executed.configuration > state.configuration
       return assert(
         through <= index && (index <= state.stable.sequence || isFromLaterConfiguration),

@@ -5,10 +5,14 @@ import { loseAll, pbftWorld, propose, type PbftWorld } from '../../../test/fixtu
 import { requestNextView } from '../../../test/fixtures/pbft/pbft-steps.ts'
 import { decidedOf } from './state.ts'
 
-// A replica that has lost its records never contradicts anything that it may have signed. It "repairs" itself: it
-// follows the others without voting, and signs a new request. If that request gets sequence number s, no lost vote is
-// above s + `window`. The repair ends once a checkpoint at or above that bound is stable. Here checkpoints are 2 apart,
-// and the window is 4.
+// A replica that has lost its records never contradicts anything that it may have signed. So it "repairs" itself:
+//
+// 1. It follows the others without voting, and signs a new request.
+// 2. That request gets some sequence number s. A replica votes at most one `window` ahead, so none of its lost votes is
+//    above s + `window`. That is the repair's "bound".
+// 3. The repair ends once a checkpoint at or above the bound is stable.
+//
+// With `shortWindow`, checkpoints are 2 apart, and the window is 4.
 //
 // `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. No time passes: `fire(id, 'status')` ends
@@ -33,7 +37,8 @@ test('a replica that has lost records abstains until a checkpoint one window aft
 
   // Its first request gets sequence number 1, so it may have voted up to 5. The next checkpoint is at 6.
   for (let sequence = 1; sequence <= 5; sequence++) {
-    // Each of these events would normally make it vote.
+    // Each of these events would normally make d vote: a request to order, a peer's read, its own wish for a new view,
+    // and its status timer.
     propose(world, 'd', '')
     world.ask('b', (pbft) => pbft.read(sequence))
     requestNextView(world, 'd')
@@ -68,13 +73,15 @@ test('a repaired replica abstains in the view of its repair, and votes in the ne
 
 test("a request signed before the loss does not set the repair's bound", () => {
   const world = pbftWorld('abcd', shortWindow)
+  // d's request reaches the others, but is not decided yet when d loses its records.
   propose(world, 'd', 'old')
   world.deliverAll(({ message }) => message.type === 'request')
 
   loseRecords(world, 'd')
   world.deliverAll()
 
-  // Nine more requests are decided, which is well beyond one window.
+  // The old request has got sequence number 1. If that had set the bound, the repair would end at checkpoint 6. Nine
+  // more requests are decided, which is well beyond that.
   for (let i = 0; i < 9; i++) {
     propose(world, 'b', 'x')
     world.deliverAll()
@@ -91,6 +98,8 @@ test("a request signed before the loss does not set the repair's bound", () => {
 
 test('a primary that has lost records orders nothing, and does not report itself as the leader', () => {
   const world = pbftWorld('abcd', shortWindow)
+  // a gives x the sequence number 1, but no other replica learns of that. If a ordered y after its loss, it would sign
+  // a second request for the same number.
   propose(world, 'b', 'x')
   world.deliverAll(({ to }) => to === 'a')
   loseAll(world)

@@ -4,8 +4,8 @@ import type { RaftContext } from './raft-context.ts'
 import { isRepairing, repairWaitsFor } from './repair.ts'
 
 /**
- * Raft's state in the terms that all engines share, which `EngineStatus` documents. The host reads it in every tick, so
- * it is a live view instead of a copy.
+ * Raft's state in the terms that all consensus engines share, which `EngineStatus` documents. The member that runs the
+ * engine reads it in every tick of the event loop, so it is a live view instead of a copy.
  */
 export class RaftStatus implements EngineStatus {
   private readonly raft: RaftContext
@@ -39,10 +39,12 @@ export class RaftStatus implements EngineStatus {
     return lastIndex(this.raft.state)
   }
 
+  /** The last index whose entry was discarded from the log, because a snapshot covers it. */
   get compacted(): Index {
     return this.raft.state.compacted.index
   }
 
+  /** The newest membership in the log, even if it is not committed yet. */
   get membership(): Membership {
     return membershipOf(this.raft.state)
   }
@@ -71,6 +73,7 @@ export class RaftStatus implements EngineStatus {
     return isRepairing(this.raft)
   }
 
+  /** What the repair is waiting for, as text for the operator. */
   get repairWaitsFor(): string | undefined {
     return repairWaitsFor(this.raft.state)
   }

@@ -48,13 +48,15 @@ test.each([
 test('frames that arrive before the handshake completes are refused', async () => {
   const a = await start('a')
   const answers: (() => void)[] = []
-  // `welcome` answers greetings for the member. It delays its answers, so the handshake stays incomplete.
+  // `welcome` stands in for the member, which accepts a greeting by calling `answer` without a reason to refuse. Here
+  // those calls are only queued, so the handshake stays incomplete.
   a.recorder.welcome = (_, answer) => void answers.push(() => answer(undefined))
 
   const socket = await dial(a.port)
   socket.write(greeting())
   await eventually(() => expect(a.recorder.greetings.length).toBe(1))
 
+  // This frame has 5 bytes: 4 for its length, and 1 of content.
   socket.write(frame(1))
   await untilClosed(socket)
   // An answer that comes too late has no effect.
@@ -92,7 +94,7 @@ test('random input from non-members never reaches the member', async () => {
 
   expect(a.halts).toEqual([])
   expect(a.recorder.frames).toEqual([])
-  // Non-members must not be able to flood the log.
+  // Non-members must not be able to flood the log: the 60 connections cause no more warnings than the limit of 10.
   expect(a.warnings.length).toBeLessThanOrEqual(10)
 
   // A real peer still gets through.

@@ -13,6 +13,9 @@ import { simulate, type Fault } from '../index.ts'
 //
 // The liveness check begins when a run's planned faults have ended. It chooses a quorum of nodes, the _core_, and gives
 // the other nodes lasting faults. The core must then make progress within a time limit, which is 8,000 ms here.
+//
+// `askerSubject` wraps a protocol for the simulator. `planWithCDown` plans a run of 5,000 ms with the nodes a, b and c,
+// in which c is down until the check begins. The result's `progress` is undefined if the check was skipped.
 
 const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
 
@@ -43,7 +46,8 @@ test('a protocol that needs only a majority passes in the same runs', () => {
 /** Runs a cluster in which no node counts as working. `mayBeMissing` says whether the plan is to blame for that. */
 function runWithoutWorkingNodes({ mayBeMissing }: { mayBeMissing: boolean }) {
   const subject = askerSubject(MajorityAsker)
-  // `play` begins a run, and returns the object that the liveness check asks about each node.
+  // `play` begins a run, and returns the object that the liveness check asks about each node: whether the node works
+  // (`takesPart`), and if not, whether the plan excuses that (`mayBeMissing`).
   const play: AskerSubject['play'] = (plan, context) =>
     Object.assign(subject.play(plan, context), { takesPart: () => false, mayBeMissing: () => mayBeMissing })
   return simulate({ ...subject, play }, planWithCDown(subject, 1))
@@ -71,7 +75,8 @@ test('the check is skipped if the plan itself removed too many nodes', () => {
 test('faults that keep nodes out of the core are not counted as planned faults', () => {
   const subject = askerSubject(MajorityAsker)
   const period = { at: 1, for: 4999 }
-  // These two faults can never take effect. The liveness check cuts links and loses messages itself.
+  // These two faults can never take effect: one cuts no links, and the other loses no messages. But the liveness check
+  // cuts links and loses messages itself. If that were credited to the plan, they would seem to have taken effect.
   const harmless: Fault[] = [
     { type: 'partition', shape: 'random', ...period, links: [] },
     { type: 'loss', ...period, links: ['a>b'], share: 0 },

@@ -41,7 +41,8 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */
   contacts: Readonly<Record<NodeId, string>> | undefined
   /**
-   * Whether the process has asked to finish its _turn_, the handling of one event, with a call of its `flush` method.
+   * A _turn_ is the handling of one event. This is true if the process has asked the simulator to call its `flush`
+   * method at the end of the current turn.
    */
   turnAsked = false
   /** No event is handled before this time, because the machine is paused or still handling an event. */
@@ -68,6 +69,8 @@ export class VirtualNode<Simulated extends SimulatedNode> {
    * such a stop.
    */
   get mayFailByDisk(): boolean {
+    // `suffered` has the types of faults that have affected this disk.
+    //
     // Two faults excuse a stop at any time. One is a failed sync. The other is a failed repair: the process rewrote a
     // bad block, but the disk put that write in the wrong place, so that a later write to the block failed.
     const { suffered, hasRefusedMissed: hasFailedAfterRepair } = this.disk

@@ -20,7 +20,8 @@ export class MigrationChecksum {
   constructor(db: DatabaseSync) {
     this.db = db
 
-    // A query calls this SQL function with the values of each row, which adds the row's hash to the 32-bit sum.
+    // `scan` has SQLite call this function with the values of each row. `hashedWhole` folds them into one hash, value
+    // by value. The hashes are added up in 32 bits, so the order of the rows does not matter.
     db.function('synod_scan', { varargs: true, useBigIntArguments: true }, (...values) => {
       this.sum = (this.sum + values.reduce(hashedWhole, 0)) >>> 0
       return null
@@ -31,6 +32,7 @@ export class MigrationChecksum {
     this.untouched = this.tableNames()
   }
 
+  /** Marks a table as touched. Its name must be in lower case. */
   noteWrite(table: string): void {
     this.untouched.delete(table)
   }
@@ -56,9 +58,11 @@ export class MigrationChecksum {
       if (type === 'table' && isTouched(name)) this.scan(name, { withRowid: hasRowid, columnCount: Infinity })
     }
 
-    // A virtual table, the `owner`, keeps its data in ordinary _shadow_ tables. A full-text table is read through its
-    // shadows. An R*Tree, whose shadow has the kind `node`, is read directly instead, because members may arrange the
-    // same rows in different trees.
+    // A virtual table, the `owner`, keeps its data in ordinary _shadow_ tables, such as `boxes_node` for `boxes`. The
+    // suffix is the shadow's `kind`, and `columns` is how many columns to hash.
+    //
+    // A full-text table is read through its shadows. An R*Tree, whose shadow has the kind `node`, is read directly
+    // instead, because members may arrange the same rows in different trees.
     for (const { name, owner, kind, columns } of shadowsAmong(tables)) {
       if (!isTouched(owner)) continue
 
@@ -72,8 +76,12 @@ export class MigrationChecksum {
   private scan(table: string, { withRowid, columnCount }: { withRowid: boolean; columnCount: number }): void {
     const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, columnCount)]
 
-    // A wide row needs several calls, one per group of columns. Wrapping each in `count()` makes SQLite evaluate it for
-    // every row, without returning the rows.
+    // The query is, in essence, `SELECT count(synod_scan(seed, a, b)) FROM t`.
+    // - `count()` makes SQLite call the function for every row, without returning the rows.
+    // - SQLite limits a function's arguments, so `groupsOf` splits a wide row into several calls. Each has its own
+    //   `seed`, so that the same values give another hash in another table or group.
+    // - `wholeValue` passes a text with a NUL as a blob, so that the part after the NUL is hashed too.
+    // - `NOT INDEXED` makes SQLite read the table itself, and not an index.
     const calls = groupsOf(table, columns.map(wholeValue)).map(
       ({ seed, values }) => `count(synod_scan(${seed}, ${values.join()}))`,
     )

@@ -16,7 +16,10 @@ const checkpointFrames = 1000
 /** The WAL should start over when it has this many frames. */
 const restartFrames = 8000
 
-/** If this many final checkpoints end and yet another is needed, a read by another program must be holding the WAL. */
+/**
+ * One final checkpoint normally lets the WAL start over. If this many have not, another program must be holding a read
+ * transaction open, which prevents that.
+ */
 const finalAttemptsMax = 3
 
 /** The settings with which a checkpoint syncs its writes, on every connection that may run one. */
@@ -47,6 +50,7 @@ const program = `
 
 /** Decides when a checkpoint is due, and has the worker run it. The owner calls `advance` after each commit. */
 export class Checkpointer {
+  /** The database's files. Their `walState()` says how many `frames` the WAL has, and how many of them are `copied`. */
   private readonly files: OpenFiles
   /** Its only element is the state of the worker: `idle`, `requested` or `running`. */
   private readonly state = new Int32Array(new SharedArrayBuffer(4))

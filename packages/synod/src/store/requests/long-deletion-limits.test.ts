@@ -10,8 +10,9 @@ import { bytes, put, remove, txn } from '../../../test/fixtures/store/text-reque
 // Tests two limits on a large deletion: the keys that it deletes per step (one event loop tick), and the key-value
 // pairs that it collects for its response (`pairsMax`).
 //
-// `memberWith100Keys()` deletes 10 keys per step, and has the keys "100" to "199", five for each of the leases 1 to 20.
-// Keys sort as text, so `remove('1', '15')` deletes the first half, and `remove('15', '2')` the second.
+// `member.apply(operations)` applies them as one command. Afterward, `steps` and `deletedPerStep` describe that
+// command. `remove(from, to)` deletes a range of keys, which sort as text. So of the keys "100" to "199",
+// `remove('1', '15')` deletes the first half, `remove('15', '2')` the second, and `remove('1', '2')` all.
 
 /** Makes a range extend from its key to the end of the store. */
 const onwards = { rangeEnd: bytes('\0') }
@@ -30,9 +31,11 @@ test('a step deletes no more keys than its limit', () => {
   for (let i = 0; i < 100; i++) member.apply([put(`${1000 + i}`, 'v', { lease: i < 50 ? 1n : 0n })])
   expect(member.machine.store.isBusy).toBe(false)
 
-  // The revocation deletes the 50 keys with the lease, and the deletion the other 50.
+  // The revocation deletes the 50 keys with the lease, at ten per step.
   member.apply([{ type: 'leaseRevoke', id: 1n }])
   expect(member.steps).toBeGreaterThan(5)
+
+  // This deletes the other 50.
   member.apply([remove('1', '2')])
   // One step begins the deletion, five delete ten keys each, and the last finds that no key is left.
   expect(member.steps).toBe(1 + 5 + 1)
@@ -66,8 +69,9 @@ test('a deletion collects at most pairsMax pairs, and none without a context', (
   member.apply([remove('1', '15', { prevKv: true })], { pairsMax: 7 })
   expect(member.results.at(-1)).toMatchObject({ deleted: 50, prevKvs: { length: 7 } })
 
-  // A command has a context only if a client waits for its result. `observe()` without arguments removes the member's
-  // watch. Nobody needs the pairs then, so `keyValue`, which builds a pair, must not be called.
+  // Two parties may need the deleted pairs: a watch, and a client that waits for the result (the command's _context_).
+  // Here `observe()` without arguments removes the member's watch, and the command is applied without contexts. So
+  // `keyValue`, which builds a pair, must not be called. The log index need only be above the earlier ones.
   const keyValue = vi.spyOn(Page.prototype, 'keyValue')
   onTestFinished(() => keyValue.mockRestore())
   member.machine.observe()
@@ -81,7 +85,8 @@ test('a deletion collects at most pairsMax pairs, and none without a context', (
 test('a transaction is fully applied even if its response is too large', () => {
   const unlimited = memberWith100Keys()
   const limited = memberWith100Keys()
-  // Each response has 50 pairs.
+  // Both responses exceed the limit of 49 pairs. The first has the 50 deleted keys, and the second the 51 that are
+  // left.
   const operations = [
     txn([remove('1', '15', { prevKv: true }), put('a', 'v')]),
     txn([rangeOf(bytes('1'), onwards), remove('150')]),

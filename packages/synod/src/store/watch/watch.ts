@@ -15,7 +15,10 @@ export interface WatchRequest {
   readonly deletions: boolean
 }
 
-/** Receives a watch's events. Its methods may call `Watches.remove`, but no other method of `Watches`. */
+/**
+ * Receives a watch's events. It is called by `Watches`, the object that manages all watches of a store. During such a
+ * call, the reader may use `Watches.remove`, but no other method of `Watches`.
+ */
 export interface WatchReader {
   /**
    * Whether the reader can take events now. If not, the watch waits until `Watches.resume` is called, and then catches
@@ -56,6 +59,7 @@ interface Packed {
 
 /** The state of one watch: its keys, how far it has come, and its undelivered events. Only `Watches` modifies it. */
 export class Watch {
+  /** The range of keys that is watched. */
   readonly interval: Interval
   readonly puts: boolean
   readonly deletions: boolean

@@ -3,14 +3,16 @@ import { DiskError, Malformed } from '../../../src/core/index.ts'
 import { defaultMemberOptions } from '../../../src/member/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
-// A follower has fetched and adopted its leader's snapshot, but cannot load it into the state machine. It halts if the
-// error is permanent, and otherwise stays in the stage `installing` and tries again.
+// A follower has fetched its leader's snapshot and _adopted_ it, which means that its log now continues from there. But
+// it cannot load the snapshot into the state machine. It halts if the error is permanent, and otherwise stays in the
+// stage `installing` and tries again.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
 // `present(id)` returns a running member. `agree()` runs until all members have the same state.
 
 /** Returns a follower whose first attempt to load its leader's snapshot has failed with this error. */
 function withFailedInstallation(error: Malformed | DiskError) {
+  // Take a snapshot every five entries, and keep none of the entries that it covers.
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 5, keepEntries: 0 }
   const cluster = new TallyCluster({ options: { snapshots } })
   cluster.startAll()

@@ -5,7 +5,8 @@ import { messageIn } from '../../fixtures/member/frames.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // A member numbers the commands that it forwards, and recognizes its own by those numbers when they are decided. So it
-// must not reuse a number after a restart, even if its journal has lost all records of the previous process.
+// must not reuse a number after a restart, even if its journal has lost all records of the previous _run_, which is
+// the life of one process. (`cluster.run(ms)` is unrelated: it lets simulated time pass.)
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
 // `present(id)` returns a running member. `agree()` runs until all members have the same state. `onFrame` sees each
@@ -46,6 +47,8 @@ describe('after a restart', () => {
     // Copy the journal, and start the run whose records will be lost.
     const before = journalOf(cluster, follower)
     restartAndRun(cluster, follower)
+    // This client does not wait for responses. Its `outcomes` collects each value's position in the list, or its
+    // failure.
     const client = new BackgroundClient(cluster)
 
     // Record the checksums of the commands that the follower forwards, by sequence number. A number with two checksums

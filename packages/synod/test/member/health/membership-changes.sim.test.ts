@@ -4,9 +4,10 @@ import { electionTimeout, HealthCluster, type Fault } from '../../fixtures/healt
 
 // A membership change is accepted only if the new voters have a working quorum.
 //
-// A new cluster is already running, and has the leader `leaderId`. `healthSeenBy(id)` returns that member's view: the
-// number of further failures that the cluster can survive (`tolerance`), and the condition of each unhealthy member. A
-// membership change that succeeds returns its log `index`. `present(id)` returns a running member.
+// A new cluster is already running, with three members by default, and has the leader `leaderId`. `healthSeenBy(id)`
+// returns that member's view: the number of further failures that the cluster can survive (`tolerance`), and the
+// condition of each unhealthy member. `change(id, change)` asks that member for a membership change, and returns its
+// log `index` or the error. `present(id)` returns a running member.
 
 const losesQuorum = { name: 'Rejected', detail: { code: 'loses-quorum' } }
 
@@ -30,6 +31,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.isolate(old)
 
+    // Without `second`, the two remaining voters would both be needed, but `old` is cut off.
     expect(cluster.change(first, { type: 'remove', id: second })).toMatchObject(losesQuorum)
     expect(cluster.change(first, { type: 'remove', id: old })).toHaveProperty('index')
   })
@@ -52,6 +54,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 test('a PBFT member does not consent to a removal that leaves no healthy quorum', () => {
   const cluster = new HealthCluster('pbft', { members: ['a', 'b', 'c', 'd', 'e'] })
 
+  // Without e, a quorum is three of the four others. But c and d are stopping, which leaves only a and b.
   for (const id of ['c', 'd']) cluster.beginStop(id)
 
   expect(cluster.change('b', { type: 'remove', id: 'e' })).toMatchObject(losesQuorum)
@@ -75,6 +78,7 @@ test.each<Fault>([
   const { members } = cluster.present(leader).health.view()
   expect(members.filter(({ lag }) => lag !== undefined)).toHaveLength(1)
 
+  // Now `first` no longer counts toward a quorum. So the cluster cannot do without `second`, but can without `first`.
   inflict(cluster, first)
   expect(cluster.change(leader, { type: 'remove', id: second })).toMatchObject(losesQuorum)
   expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')

@@ -20,6 +20,7 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
 
   // Members take snapshots at different times, so write until these two take one at the same index.
   for (let value = 1; !haveSameSnapshot(); value++) {
+    // Fail instead of looping forever.
     expect(value).toBeLessThan(5000)
     cluster.puts(value, value)
     cluster.run(50)
@@ -29,6 +30,7 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
   const name = `snapshot-${snapshot?.index}-${snapshot?.term}`
   const intactBytes = cluster.node(leader).disk.files.get(name)?.bytes.slice()
 
+  // Damage a few bytes inside the follower's copy. Its name stays the same, so only reading the file reveals that.
   cluster.kill(victim)
   const damaged = { offset: 60, bytes: 8 }
   cluster.node(victim).disk.corrupt(name, damaged.offset, damaged.bytes)

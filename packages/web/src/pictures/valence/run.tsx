@@ -4,12 +4,18 @@ import { Words } from '../../view/words.tsx'
 import { Bit, Configuration } from './configuration.tsx'
 import { Edge, zoneOf, type ViewProps } from './zones.tsx'
 
-// The views of the playground's FLP picture that show the real run and its possible starts. Each configuration is drawn
-// in a column (a zone) that says which values can still be decided: `only-0`, `both` or `only-1`.
+// Three views of the playground's picture of FLP, the proof that an unlucky order of messages can delay consensus
+// forever.
 //
-// The scheduler is the adversary that keeps the run bivalent. For each step, `scheduler.junction(step)` returns the
+// A _configuration_ is a state of the whole system. Each is drawn in a column, its _zone_, by the values that can still
+// be decided from it: `only-0`, `both` or `only-1`. A configuration in the zone `both` is called _bivalent_.
+//
+// The scheduler is an adversary that keeps the run bivalent. For each step, `scheduler.junction(step)` returns the
 // event that it has `taken`, any event that it has `held` back, and the `futures`: the values that can still be
-// decided. `part(...names)` names an element, and returns a CSS class if the lesson highlights it.
+// decided, each with the members (`actors`) that could decide it.
+//
+// `at` is the step to show. `part(...names)` names an element, and returns a CSS class if the lesson highlights it.
+// `Edge` draws a labeled arrow between two configurations. A `phrase` is a text in which member names are highlighted.
 
 /** How many earlier configurations are shown while the scheduler works around a message. */
 const earlierMax = 3
@@ -77,12 +83,13 @@ function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
 }
 
 /**
- * Lemma 2: some initial configuration is bivalent. The view changes the members' inputs from 0 to 1, one at a time and
- * from the last member on (000, 001, 011, 111), and draws each configuration in its zone.
+ * Lemma 2 of the proof: some initial configuration is bivalent. The view changes the members' inputs from 0 to 1, one
+ * at a time and from the last member on (000, 001, 011, 111), and draws each configuration in its zone.
  */
 export function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Element {
   const renderStart = (ones: number): JSX.Element => {
     const inputs = '1'.repeat(ones).padStart(members.length, '0')
+    // `outcome` is the only value that can be decided with these inputs, or undefined if both can.
     const zone = zoneOf(scheduler.outcome(inputs))
 
     return (

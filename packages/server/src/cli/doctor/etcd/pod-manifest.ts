@@ -35,6 +35,7 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
     args,
     variables,
     unresolved,
+    // Findings are problems with the file itself, such as a malformed line. None is reported for a manifest.
     findings: [],
     locate: (path) => toHostPath(posix.resolve(textAt(container, 'workingDir') ?? '/', path)),
     memoryBytes: parseMemoryLimit(textAt(container, 'resources', 'limits', 'memory') ?? ''),

@@ -11,6 +11,8 @@ export type Sampled = SimulatedNode &
 /**
  * Tells whether a simulated cluster is "calm", which means that nothing could cause an election. All voters must be
  * healthy, caught up and fast, and none may have joined, left or restarted since the previous sample.
+ *
+ * The run's `plan` lists its faults, and the ranges from which the times of messages and disk syncs are drawn.
  */
 export class CalmDetector<Simulated extends Sampled> {
   private readonly world: World<Simulated>
@@ -53,11 +55,14 @@ export class CalmDetector<Simulated extends Sampled> {
     // In a joint membership, the voters are still changing.
     if (isJoint(membership)) return false
 
+    // A disturbance counts until one election timeout after its end, because the election may come that much later.
     const isDisturbed = this.disturbances.some(
       ({ at, for: duration }) => at <= world.now && world.now < at + duration + electionTimeout,
     )
     if (isDisturbed) return false
-    // `bottlenecks` are the run's permanently slow links, disks and stores. A slow link alone can cause elections.
+
+    // `bottlenecks` are the run's permanently slow links, disks and stores. A link can cause elections by itself if its
+    // round trip is longer than Synod supports (`roundTripWithProgress`), which is 30% of the election timeout.
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
 
     return membership.voters.every((id) => this.isVoterCalm(id, membership.voters))
@@ -69,10 +74,13 @@ export class CalmDetector<Simulated extends Sampled> {
     // Only current faults count: a member whose disk was damaged earlier is calm once it is healthy again.
     if (member === undefined || hasFault(world, id, voters)) return false
 
-    // A slow voter can cause elections too. Applying an entry may take several steps, so that time counts four times.
+    // A slow voter can cause elections too. So estimate how long it needs to receive, sync and apply one entry, and
+    // demand that this stays well below the election timeout. `applyTime` is for one step of the state machine, and an
+    // entry may take several, so the estimate allows for four.
     const delay = this.normalDelayMax + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
     if (delay > this.electionTimeout / 3) return false
 
+    // A member `declines` if it asks not to be the leader, for example because it cannot save snapshots.
     const isWillingToLead = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
     return isWillingToLead && member.applied >= this.previousCommitIndex
   }

@@ -11,10 +11,11 @@ import { TooLong, unexpectedFailure, withinLimit } from './serving-failures.ts'
 import type { Share } from './share.ts'
 
 interface ServedCallsParts {
+  /** Carries out the calls on this member. All connections use the same one. */
   readonly service: Service
   /** The memory that the member spends on all its clients. */
   readonly budget: Budget
-  /** This connection's part of the budget. */
+  /** This connection's part of the budget. Its methods make a call wait while there is no space. */
   readonly share: Share
   /** Sends a message about the call with this ID to the client. */
   readonly respond: (type: 'item' | 'result' | 'error', id: number, value: string) => void
@@ -22,7 +23,7 @@ interface ServedCallsParts {
   readonly refuseConnection: (reason: string) => void
 }
 
-/** What a waiting stream reserves for its next item. */
+/** The bytes that a waiting stream reserves for its next item, whose real size is known only once it is encoded. */
 const expectedItemSize = 64 * 1024
 
 /**
@@ -83,8 +84,9 @@ export class ServedCalls {
     this.calls.set(request.id, call)
 
     try {
-      const turn = this.share.begin(call)
-      if (turn !== undefined) await turn
+      // The first wait. `begin` returns a promise only if the budget has no space to decode the input yet.
+      const spaceForInput = this.share.begin(call)
+      if (spaceForInput !== undefined) await spaceForInput
       await this.perform(call)
     } catch (error) {
       this.sendError(request, error)
@@ -97,7 +99,8 @@ export class ServedCalls {
   private sendError(request: IncomingCall['request'], error: unknown): void {
     const text = writeFailure(isFailure(error) ? error : unexpectedFailure(request, error))
 
-    // The budget predicts the size of a command's result from its earlier ones. A thrown error counts as a result.
+    // The budget predicts the size of a command's result from its earlier ones. An error that the command's own code
+    // has thrown counts as a result.
     if (request.type === 'command' && error instanceof Rejected && error.detail.code === 'thrown')
       this.parts.budget.commandResults.record(request.name, heapSizeOf(text))
 
@@ -154,12 +157,14 @@ export class ServedCalls {
    * Many queries may wait for the same linearizable read, and then all become runnable at once. If they all ran before
    * any result was counted, they could exhaust the memory. So each query checks the budget, runs and sends its result
    * in one synchronous step, and the next one sees what is left. A query that does not fit waits, and then reads again.
+   *
+   * With `local`, the client accepts this member's own state, which may be stale, so there is no linearizable read.
    */
   private async serveQuery(call: IncomingCall, { name, local }: Extract<Request, { type: 'query' }>): Promise<void> {
     const { service, budget } = this.parts
 
     /** Runs the query and sends its result. Returns false, without running it, if it must wait for the budget. */
-    const step = (run: () => unknown): boolean => {
+    const runIfItFits = (run: () => unknown): boolean => {
       call.throwIfCancelled()
       if (!this.share.mayRunQuery) return false
 
@@ -170,12 +175,13 @@ export class ServedCalls {
         this.sendResult(call, text)
         return true
       } finally {
+        // Time is rationed too, so that one connection's queries cannot keep the member from serving its peers.
         this.share.ranQuery(performance.now() - began)
       }
     }
 
-    // `service.query` returns what `step` has returned.
-    while ((await service.query(name, this.inputOf(call), local, step)) === false) {
+    // `service.query` waits until the state may be read, then calls `runIfItFits`, and returns what that has returned.
+    while ((await service.query(name, this.inputOf(call), local, runIfItFits)) === false) {
       call.throwIfCancelled()
       await this.share.waitForReadTurn(call, budget.queryResults.expected(name))
     }
@@ -213,7 +219,8 @@ export class ServedCalls {
       if (!isAsyncIterable(items)) return this.sendResult(call, writeValue(items, 'result'))
 
       for await (const item of items) {
-        // Wait until the client has consumed earlier items, and until the budget has space for another.
+        // `unconsumed` is the length of the items that were sent, but that the client has not reported as read. Wait
+        // until that is below `streamWindow`, and then until the budget has space for another item.
         while (!signal.aborted && stream.unconsumed >= streamWindow)
           await new Promise<void>((resolve) => (stream.wake = resolve))
         while (!signal.aborted && this.share.isCongested) await this.share.waitForReadTurn(call, expectedItemSize)
