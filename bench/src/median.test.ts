@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { median } from './median.ts'
 
-test('the median of an even count is the mean of the two middle values', () => {
+test('the median is the middle value, the mean of the two middle values for an even count, and NaN for none', () => {
   expect([median([3, 1, 2]), median([4, 1, 2, 3]), median([])]).toEqual([2, 2.5, Number.NaN])
 })

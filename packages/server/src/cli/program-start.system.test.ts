@@ -47,8 +47,9 @@ describe('starting and stopping one member', () => {
   })
 
   test('a signal stops it at any time, including during startup', async () => {
-    // The signal is sent after this log line. During startup, it may kill the process, which then has no exit code.
-    // A member that serves clients must stop gracefully.
+    // The signal is sent after a log line: the very first, the one that reports a new data directory, or the one that
+    // ends the startup. During startup, it may kill the process, whose exit code is then null. A member that serves
+    // clients must stop gracefully.
     const moments = [
       { line: /./, exitCodes: [0, null] },
       { line: /formatted/, exitCodes: [0, null] },
@@ -69,7 +70,7 @@ describe('starting and stopping one member', () => {
 })
 
 describe('a second member on the same machine', () => {
-  test('a directory or port that is in use is reported with its flag', async () => {
+  test('a directory or port in use is reported with its flag, and a released directory keeps its identity', async () => {
     using folder = temporaryFolder()
     const { server, url } = await startMemberProcess(`${folder.path}/a`)
     const peers = ['--initial-advertise-peer-urls', 'http://127.0.0.1:0']
@@ -86,7 +87,7 @@ describe('a second member on the same machine', () => {
     server.signal('SIGTERM')
     await server.ended()
 
-    // Existing data takes precedence over the settings for a new cluster.
+    // The directory is free now. Another token would found another cluster, but the existing data takes precedence.
     const again = await startMemberProcess(`${folder.path}/a`, '--initial-cluster-token', 'another')
     expect(again.server.stderr).toMatch(/has data, so this is still member [0-9a-f]{16} of cluster [0-9a-f]{16}\./)
   })

@@ -18,6 +18,8 @@ async function startLaggingMember(): Promise<{ node: OneNode; client: EtcdClient
   onTestFinished(() => client.close())
   await client.call('KV/Put', { key, value: btoa('old') })
 
+  // `replica.read` is the member's linearizable read, which asks the leader and catches up. Here, catching up means
+  // applying the second write.
   const { replica } = node
   const read = replica.read.bind(replica)
   replica.read = (context) => {
@@ -50,7 +52,7 @@ test('a streamed range of a missing revision waits for it', async () => {
   expect(await stream.next()).toMatchObject({ rangeResponse: written })
 })
 
-test('a revision that no member has is refused, and any other is read without the leader', async () => {
+test('a range without a revision does not ask the leader, and one of a revision that no member has is refused', async () => {
   const { client, node } = await startLaggingMember()
   const request = { key, serializable: true }
 
@@ -59,7 +61,7 @@ test('a revision that no member has is refused, and any other is read without th
     kvs: [{ value: btoa('old') }],
   })
 
-  // Asking the leader brings only one more revision.
+  // The request is nine revisions ahead, but asking the leader brings only one more.
   const future = await client.call('KV/Range', { ...request, revision: String(node.etcd.member.store.revision + 9) })
   expect(future).toMatchObject({
     error: { code: grpcCodes.outOfRange, message: 'etcdserver: mvcc: required revision is a future revision' },

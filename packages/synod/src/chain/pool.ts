@@ -18,9 +18,12 @@ export function emptyPool(): PoolState {
 /**
  * The pool of pending payments (mempool). Each payment is valid after the ledger's last block and the payments before
  * it in the pool. A producer can therefore fill a block with any number of payments from the front.
+ *
+ * As a `Subprotocol`, it keeps its `state` inside that of the node, and gets it from `currentState` on each access.
  */
 export class Pool extends Subprotocol<PoolState> {
   private readonly ledger: Ledger
+  /** The most payments that the pool holds. */
   private readonly max: number
 
   constructor(currentState: () => PoolState, ledger: Ledger, max: number) {
@@ -57,9 +60,11 @@ export class Pool extends Subprotocol<PoolState> {
   advance({ accounts: changed }: Undo): readonly Payment[] {
     const { state, ledger } = this
 
-    // A block can invalidate a pending payment in two ways, and either one calls for a rebuild. The payment may have
-    // expired. Or one of the pool's accounts may have paid in the block, which shows in its sequence number: its
-    // pending payments may then be duplicates, or lack funds.
+    // A block can invalidate a pending payment in two ways, and either one calls for a rebuild:
+    //
+    // - The payment has expired.
+    // - One of the pool's accounts has paid in the block, so its pending payments may be duplicates, or lack funds. An
+    //   account numbers its payments, so this shows as a change of its `sequence`.
     const hasExpired = (state.expiry ?? Infinity) <= ledger.height
     const hasPaid = changed.some(
       ([id, before]) => id in state.accounts && ledger.account(id).sequence !== (before?.sequence ?? 0),

@@ -7,17 +7,17 @@ import { benchForSeed, upTo } from '../../test/fixtures/journal/journal-setup.ts
 //
 // The records are numbers, which `write` appends and syncs on a virtual disk. `bench.durable` counts those reported as
 // durable. `bench.opened()` is a full startup, and `bench.scan()` only reads. `values` lists the numbers found, with
-// 'hole' for each loss.
+// 'hole' for each loss. `bench.formatted()` creates an empty journal, and a _flush_ is one write with its sync.
 
 describe('an interrupted flush', () => {
-  it('keeps all durable records after a power loss, and truncates torn ones', () => {
+  it('keeps all durable records after a power loss, and does not take a torn one for a hole', () => {
     for (let seed = 0; seed < 50; seed++) {
       const bench = benchForSeed(seed)
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 20)
 
-      // The power fails before the sync of this record completes, so the record may be torn.
+      // The power fails before the sync of record 21 completes. It has a command of 3,000 bytes, so it may be torn.
       journal.append({ value: 21, command: command(3000, 21) })
       journal.flush()
       bench.powerCut()
@@ -26,7 +26,7 @@ describe('an interrupted flush', () => {
       expect(values(found.items).slice(0, 20)).toEqual(upTo(20))
       expect(values(found.items)).not.toContain('hole')
 
-      // Torn records stay in the file, and are never taken for live ones later.
+      // The remains of a torn record stay in the file. New records must still be found after the next power loss.
       write(bench, next, 31, 33)
       bench.powerCut()
       const kept = values(bench.scan().items)
@@ -48,6 +48,7 @@ describe('a failed sync', () => {
     expect(bench.failures).toHaveLength(1)
     expect(bench.durable).toBe(durable)
 
+    // The disk works again, but the journal must not use it any more.
     bench.disk.faults.failsSync = () => false
     write(bench, journal, 5, 6)
     expect(bench.durable).toBe(durable)
@@ -65,10 +66,12 @@ describe('a failed sync', () => {
       write(bench, journal, 4, 4)
       bench.disk.faults.failsSync = () => false
 
-      // The process restarts, and finds record 4 in the page cache. The record must then survive a power cut.
+      // After a failed sync, the page cache still has record 4, but no later sync would write it to disk. The process
+      // restarts, and finds the record there. So it must write the record again, or the power cut would lose it.
       const again = bench.opened()
       expect(values(again.found.items)).toEqual([1, 2, 3, 4])
 
+      // An idle journal writes a mark, a record which claims that everything before it was synced.
       again.journal.mark()
       bench.powerCut()
       expect(values(bench.scan().items), `seed ${seed}`).toEqual([1, 2, 3, 4])

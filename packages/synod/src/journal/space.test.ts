@@ -9,8 +9,9 @@ import { upTo } from '../../test/fixtures/journal/journal-setup.ts'
 // startup, and `bench.scan()` only reads. `values` lists the numbers found, with 'hole' for each loss.
 
 describe('a journal that needs more space', () => {
-  // `filler` pads the checkpoint, and `size` is that of three commands. Checkpoints can really be that large: a member
-  // that is being repaired keeps every membership of its log in its checkpoint.
+  // `filler` adds that many bytes to the checkpoint, and `size` is the size of each of three commands. A segment holds
+  // two copies of its checkpoint, so 7,000 bytes take up nearly all of it. Checkpoints can really be that large: a
+  // member that is being repaired keeps every membership of its log in its checkpoint.
   it.each([
     { what: 'a checkpoint', filler: 7000, size: 100 },
     { what: 'a flush', filler: 0, size: 20_000 },
@@ -21,16 +22,18 @@ describe('a journal that needs more space', () => {
     const { journal } = bench.opened()
     write(bench, journal, 1, 50)
 
+    // The records 51 to 53 have the large commands. All segments that begin from now on have the padded checkpoint.
     bench.checkpoint = { value: 0, filler }
     write(bench, journal, 51, 53, size)
     write(bench, journal, 54, 200)
     bench.powerCut()
 
-    // Startup first writes the checkpoint, and may find the last segment empty.
+    // A startup must find all records, and needs space for the padded checkpoint too.
     const { found, journal: next } = bench.opened()
     expect(values(found.items)).toEqual(upTo(200))
 
-    // With checkpoints of the usual size again, writing and compaction go on as before.
+    // With checkpoints of the usual size again, the journal goes on as before. `cut(200)` releases the segments that
+    // only the records up to 200 need.
     bench.checkpoint = { value: 0 }
     write(bench, next, 201, 400)
     next.cut(200)
@@ -43,6 +46,7 @@ describe('a journal that needs more space', () => {
   it('continues after an empty segment that is too small for the startup record', () => {
     const bench = new Bench()
     bench.formatted()
+    // The first segment was formatted with a small checkpoint. Each of the three startups must write a large one.
     bench.checkpoint = { value: 0, filler: 10_000 }
 
     for (const value of [1, 2, 3]) {
@@ -60,6 +64,7 @@ describe('a journal that needs more space', () => {
     bench.formatted()
     const { journal } = bench.opened()
 
+    // These records reach the second segment, so the journal tries to prepare a third, and fails.
     write(bench, journal, 1, 70)
     expect(bench.rooms).toEqual(['low'])
     expect(bench.failures).toEqual([])

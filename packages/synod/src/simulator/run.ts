@@ -20,6 +20,12 @@ import type { VirtualNode } from './virtual/virtual-node.ts'
 import { World, type SentFrame } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+// Runs one simulation. It has two inputs:
+//
+// - The _subject_ is the system under test, such as Raft with its clients and invariants. `Simulated` is the type of
+//   its processes, and `Node` is the view of one process that its invariants read.
+// - The _plan_ is data that fixes everything else: the seed, the nodes, the faults and the clients' operations.
+
 /** A client gives up on an operation after this multiple of the subject's time scale. */
 const clientTimeoutPaces = 20
 
@@ -89,7 +95,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly plan: Plan
   /** The subject's time scale, which is close to its timeouts. */
   private readonly pace: Milliseconds
-  /** The liveness check heals only its core. These functions remove the remaining faults, before any later phase. */
+  /** The liveness check leaves the nodes outside its core faulty. These functions remove those faults afterward. */
   private readonly pendingHeals: (() => void)[] = []
   private readonly world: World<Simulated>
   private readonly subjectRun: SubjectRun<Simulated, Node>
@@ -143,6 +149,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.isEnabled = options.isCheckEnabled ?? (() => true)
     this.beat = options.beat
 
+    // The world and the subject's run need each other. The world is created first, which works because it calls
+    // `member` only when it starts a node, in `begin`.
     this.world = new World<Simulated>({
       // The world takes its seed, nodes, delays and bottlenecks from the plan's fields of the same names.
       ...plan,
@@ -259,6 +267,8 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.reportingExceptions(() => this.subjectRun.judge())
 
+    // `fired` counts how often each type of fault or admin operation took effect. A planned type that never did is
+    // reported as `silent`.
     const strikeCounts = this.striker?.fired ?? []
     const fired = new Map<string, number>([...faultCounts, ...strikeCounts, ...this.administrator.successesByType])
     const plannedTypes = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
@@ -351,7 +361,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     return { world, subjectRun, pace, patience: plan.patience, advance }
   }
 
-  /** Continues the run without any fault, for the subject's properties that hold only then. */
+  /** Removes all faults, and runs on for the subject's `calmTime`. Some of its properties hold only without faults. */
   private runWithoutFaults(): void {
     const { calmTime = 0 } = this.subjectRun
     if (calmTime === 0 || this.violation !== undefined) return

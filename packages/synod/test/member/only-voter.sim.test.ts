@@ -14,7 +14,7 @@ const alone = (engine: EngineName): TallyCluster => new TallyCluster({ engine, s
 
 /** The size of a journal segment's head, at its start, and of the copy of that head, at its end. */
 const headBytes = 4096
-/** The first records ever written, just after the head. */
+/** The bytes to damage: some of the first records ever written, just after the head. Intact records follow them. */
 const sector = { file: 'journal-0000000001', offset: headBytes + 256, bytes: 128 }
 
 describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster', (engine) => {
@@ -40,6 +40,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     const { disk } = cluster.node('a')
     cluster.start('a')
     cluster.run(2000)
+    // Enough puts for the member to take a snapshot.
     cluster.puts(1, 200)
     cluster.run(2000)
 
@@ -69,6 +70,7 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
 })
 
 it('a member that has met a peer waits for it, even if its log no longer names that peer', () => {
+  // a begins alone, and then b joins as a second voter.
   const cluster = new TallyCluster({ nodes: ['a'] })
   cluster.start('a')
   cluster.run(5000, () => cluster.leader() === 'a')
@@ -80,13 +82,14 @@ it('a member that has met a peer waits for it, even if its log no longer names t
 
   cluster.kill('a')
 
-  // Corrupt everything but the very end, which proves that the rest was synced.
+  // Corrupt all records but the last few bytes. Damage that reached the very end would look like a write that a crash
+  // has interrupted. An intact record behind it proves that synced data is lost.
   const { disk } = cluster.node('a')
-  const bytes = disk.files.get(sector.file)?.bytes.subarray(0, -headBytes) ?? new Uint8Array(0)
+  const withoutHeadCopy = disk.files.get(sector.file)?.bytes.subarray(0, -headBytes) ?? new Uint8Array(0)
   // The unused part of the segment is filled with zeros.
-  const end = bytes.findLastIndex((byte) => byte !== 0)
+  const endOfRecords = withoutHeadCopy.findLastIndex((byte) => byte !== 0)
   const intactEndBytes = 192
-  disk.corrupt(sector.file, headBytes, end - headBytes - intactEndBytes)
+  disk.corrupt(sector.file, headBytes, endOfRecords - headBytes - intactEndBytes)
   cluster.start('a')
   cluster.run(2000)
 

@@ -44,6 +44,7 @@ export class LanesPainter {
       memberPainter.drawLane(id)
     }
 
+    // The messages of one broadcast share a label, so all their texts are collected before any label is drawn.
     const messages = lanes.messages()
     const messagePainter = new MessagePainter(this.canvas, lanes)
     for (const message of messages) {
@@ -78,7 +79,7 @@ export class LanesPainter {
     const { colors } = this.canvas
     const { from, to, bottom, view } = lanes
     const { scale, width } = view
-    // `density` is in pixels per unit of time.
+    // `density` is in pixels per unit of time. If even the largest step is too dense, it is used anyway.
     const step = tickSteps.find((each) => each * scale.density >= tickGapMin) ?? 60_000
 
     for (let time = Math.ceil(from / step) * step; time < to; time += step) {
@@ -87,6 +88,7 @@ export class LanesPainter {
       const x = Math.round(lanes.x(time)) + 0.5
       this.canvas.drawLine(colors.quiet, 1, [x, 0], [x, bottom])
       const isClearOfEdges = x > 12 && x < width - 18
+      // `grouped` formats a number with separators between the thousands.
       if (isClearOfEdges) this.writeOnAxis(grouped(time), x)
     }
   }

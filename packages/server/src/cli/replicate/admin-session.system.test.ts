@@ -4,7 +4,8 @@ import { TestAuthority } from '../../../test/fixtures/certificates.ts'
 import { Cluster, failure } from '../../../test/fixtures/replicate/sum-cluster.ts'
 
 // `synod replicate` connects to clusters that use TLS or PBFT. `cluster.run` runs the command at member a, and
-// `cluster.runAt` at the given members. `failure(code, text)` matches an exit code and part of an error.
+// `cluster.runAt` at the given members. `cluster.path(name, contents?)` returns the path of a temporary file, and
+// writes any contents to it. `failure(code, text)` matches an exit code and part of an error.
 
 test("with TLS, only a member's certificate is accepted", async () => {
   const cluster = await Cluster.withPortsFor(1)
@@ -34,6 +35,7 @@ test("with TLS, only a member's certificate is accepted", async () => {
 })
 
 test('with PBFT, a request goes to all endpoints', async () => {
+  // Four members start, each with its own signing key. The fifth port is for e, which is added at the end.
   const cluster = await Cluster.withPortsFor(5)
   const initialMembers = ['a', 'b', 'c', 'd']
   const pem = {
@@ -42,6 +44,7 @@ test('with PBFT, a request goes to all endpoints', async () => {
   } as const
   const keys = initialMembers.map((node) => Object.assign(generateKeyPairSync('ed25519', pem), { node }))
   const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
+  // `holdUpgrade` keeps the cluster from finalizing its upgrade by itself, which leaves that to the command `finalize`.
   await Promise.all(
     keys.map(async ({ node, privateKey: key }) =>
       cluster.start(node, { initialMembers, engine: 'pbft', signing: { key, publicKeys }, holdUpgrade: true }),

@@ -17,6 +17,8 @@ export type Parts = Needs<'member' | 'responses' | 'access' | 'passwords'>
  * committed. After a crash, the member then enforces the change even if it finds no quorum.
  */
 export function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
+  // `write` sends the response as soon as it is given a result or a failure. The order of events is: the change is
+  // submitted in the caller's name, it is applied, the commit index is recorded, and only then `write` gets the result.
   const write = new WriteCall(etcd.responses, call)
 
   // An error waits for the disk too, because a client may rely on an error. For example, if the client repeats a
@@ -27,6 +29,7 @@ export function proposeChange(etcd: Parts, call: Unary, change: UsersChange): vo
       else write.failed(failure)
     })
 
+  // The other two callbacks go straight to `write`.
   const context: StoreContext = {
     applied,
     readable: () => write.readable(),

@@ -35,6 +35,7 @@ const waitingMax = 1000
  *     any other follower                 `startRead`, then `readable`, then `askForMissing`
  */
 export class KeepAlive implements StreamHandler, StoreContext {
+  /** The parts of this member that the stream uses. */
   private readonly etcd: Parts
   private readonly call: Streaming
   /** The lease IDs for the next round. */
@@ -142,6 +143,8 @@ export class KeepAlive implements StreamHandler, StoreContext {
     const { etcd, round } = this
     let missing = ttls.filter((seconds) => seconds === undefined).length
 
+    // `askForTime` sends one query, and returns the function that cancels it. Its callback runs later, with the
+    // leader's response, or with undefined after a timeout. The last callback finishes the round.
     this.queryCancelers = round.flatMap((id, index) => {
       if (ttls[index] !== undefined) return []
       return askForTime(etcd, 'leaseRenew', id, (seconds) => {
@@ -191,6 +194,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
       // client that the outcome is unknown.
       if (seconds === undefined) return failInDoubt(call, timedOut)
 
+      // `responses` encodes one message between `begin` and `finish`. `send` returns false if the client is behind.
       writeKeepAlive(etcd.responses.begin(), id, seconds === lostLease ? 0 : seconds)
       this.isCongested = !call.send(etcd.responses.finish())
     }

@@ -6,6 +6,9 @@ import { connectTo, grantLease, lock, queuedKeys, untilCallsWait } from '../../f
 // Goal: clients get a lock or leadership one at a time and in order. Method: a third-party client over real
 // connections. Each client that wants the lock `L` adds the key `L/LEASE` to a queue, and the client with the oldest
 // key holds the lock. An election works the same way.
+//
+// `lock` is the part of a request that names `L`. `untilCallsWait(node, n)` waits until n calls, by default one, wait
+// for a change in the queue. Such a call has an internal watch, so a watch count of 0 shows that none has leaked.
 
 test('clients hold a lock one at a time, with increasing create revisions', async () => {
   const node = await startedNode()
@@ -36,6 +39,7 @@ test('clients hold a lock one at a time, with increasing create revisions', asyn
 test('300 waiters on one connection get the lock in turn, and do not block its release', async () => {
   const node = await startedNode()
   const client = connectTo(node)
+  // One lease for the first holder, and one for each waiter.
   const ids = Array.from({ length: 301 }, (_, i) => i + 1)
   for (const id of ids) node.etcd.member.store.apply({ type: 'leaseGrant', id: BigInt(id), ttlSeconds: 100 })
 
@@ -67,6 +71,7 @@ test('an observer sees each leader and each value, including the first leader', 
   // The observer and the second candidate are waiting.
   await untilCallsWait(node, 2)
 
+  // The first leader changes its value from a to b, and resigns. The second then leads with c.
   const { leader } = elected as { leader: Json }
   await client.call('Election/Proclaim', { leader, value: btoa('b') })
   await client.call('Election/Resign', { leader })

@@ -94,6 +94,7 @@ export class ChainReader {
   private readonly anchored: HeaderTree[] = []
   /** The blocks that are not in an anchored segment. */
   private readonly waiting = new WaitingBlocks()
+  /** Builds the loose segments from the waiting blocks. The callback starts a segment at its first block, `root`. */
   private readonly loose = new LooseSegments(this.waiting, (root, height) =>
     this.newSegment(root.header, height, root.position),
   )
@@ -186,7 +187,8 @@ export class ChainReader {
         continue
       }
 
-      // A file reveals the height of its first header only if it begins with empty slots.
+      // This entry is a bare header. `firstHeight` is set only if the file begins with empty slots, which reveal the
+      // height of its first header. `withPosition` adds the place in the file to any error.
       const segment =
         lastHeader === undefined
           ? this.segmentFor(header, { height: firstHeight, position, isAfterGap: firstHeight !== undefined })

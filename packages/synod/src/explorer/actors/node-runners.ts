@@ -37,6 +37,8 @@ export class NodeRunners<P extends Participant, Env extends EnvironmentOf<P>, Hi
   neverStarted(slot: number): ImageOf<P> {
     const image = this.runner(slot).neverStarted()
 
+    // With a and b swapped, a's first image must become b's. `names.slot` and `names.image` apply the swap to a slot
+    // and to an image, and `encode` gives equal values the same text.
     for (const names of this.renamings) {
       const otherImage = this.runner(names.slot(slot)).neverStarted()
       if (encode(names.image(image)) === encode(otherImage)) continue
@@ -53,6 +55,8 @@ export class NodeRunners<P extends Participant, Env extends EnvironmentOf<P>, Hi
   ): Outcome<StateOf<P>, MessageOf<P>, DurableOf<P>>[] {
     const outcomes = this.runner(slot).outcomes(image, event)
 
+    // Renaming first and then running the handler must give the same as running it first and then renaming. The second
+    // argument of `outcomesText` renames the outcomes before they are turned into text.
     for (const names of this.renamings) {
       const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.rename(event))
       if (outcomesText(renamedOutcomes) === outcomesText(outcomes, names)) continue

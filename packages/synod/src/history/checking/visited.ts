@@ -12,11 +12,13 @@ const entryHeaderWords = 4
 
 /**
  * Remembers the _configurations_ that a linearizability search has visited, so that it explores none twice (Lowe 2017).
- * A configuration is a model state, with two sets of the calls that were placed (put into the order) to reach it: the
- * _completed_ calls, and those with an _unknown_ outcome. Comparisons are exact, never by hash alone.
+ * The search _places_ the clients' calls one by one, to find an order that explains their results. A configuration is
+ * the model's state, with two sets of the calls placed so far: the _completed_ calls, and those with an _unknown_
+ * outcome. Comparisons are exact, never by hash alone.
  *
- * An unknown call that is not placed yet is an option that the search still has. So a configuration is also skipped if
- * an earlier one had the same state and completed calls, and only a subset of its unknown calls.
+ * An unknown call may be placed later or never. Suppose that the search has reached the same state and completed calls
+ * twice: first with the unknown call x, and now with x and y. Nothing new can follow, because the first visit still had
+ * y to spare. So a configuration is also skipped if an earlier one _covers_ it, with a subset of its unknown calls.
  *
  * A hash table points to one _entry_ for each pair of a state and completed calls. Each entry has a linked list of the
  * _sets_ of unknown calls that it was reached with. Both are stored as 32-bit words in an arena, and refer to each
@@ -32,18 +34,21 @@ const entryHeaderWords = 4
  * mixed, empty`. An entry stores only the _mixed_ words, from the index `low` to `high`, which here are 2 and 3.
  */
 export class Visited {
+  /** Counts the search's memory against its limit. */
   private readonly meter: Meter
   /** The length of a set of unknown calls, in words. It is 0 if the history has no such calls. */
   private readonly unknownWords: number
+  /** Append-only memory in chunks. The word at an address is `chunkOf(address)[offsetOf(address)]`. */
   private readonly arena: WordArena
   /** The hash table, with linear probing. Each slot is two integers: a hash, and an address plus 1, or 0 if empty. */
   private slots = new Int32Array(2 * 256)
+  /** The number of entries. */
   private count = 0
 
   constructor(completedWords: number, unknownWords: number, meter: Meter) {
     this.meter = meter
     this.unknownWords = unknownWords
-    // This is enough for any entry or set, because their headers take less than 8 words.
+    // The arena needs the size of the largest allocation. The 8 extra words cover the header of an entry or a set.
     this.arena = new WordArena(completedWords + unknownWords + 8, meter)
     meter.take(this.slots.byteLength)
   }
@@ -107,6 +112,7 @@ export class Visited {
 
   /** Whether the set that is stored at `offset` is a subset of `unknown`. */
   private isSubset(chunk: Int32Array, offset: number, unknown: CallSet): boolean {
+    // The set's words follow its link to the next set. `stored & ~given` has the calls that only the stored set has.
     for (let i = 0; i < this.unknownWords; i++)
       if (((chunk[offset + 1 + i] ?? 0) & ~(unknown.words[i] ?? 0)) !== 0) return false
     return true
@@ -137,6 +143,7 @@ export class Visited {
     return address
   }
 
+  /** Doubles the hash table. Each used slot moves to the first free one for its stored hash. */
   private growTable(): void {
     const old = this.slots
     this.meter.take(2 * old.byteLength)

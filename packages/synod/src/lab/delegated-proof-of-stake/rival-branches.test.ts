@@ -16,12 +16,13 @@ import { ProducerWorld } from './producer-world.ts'
 //
 // A node follows the branch with the highest proposed block, and among those the longest. `produce(world, 'bcd',
 // 'bcb')` connects only b, c and d, and lets b, c and again b make a block. `world.pass(n)` lets n normal turns pass.
+// `expectOneChain` heals the network, and checks that all nodes go on deciding blocks on top of the same first one.
 
 test('producers do not leave a proposed block for a longer branch', () => {
   const world = new ProducerWorld(four)
 
-  // b, c and d get block 1 proposed, and b and d show that they know it. c is the third to show that, but is cut off by
-  // then. So only c decides the block.
+  // The blocks of b, c and d confirm block 1, so it is proposed. With their latest blocks, d and b show that they know
+  // it. c is the third to show that, but is cut off by then. So only c decides the block.
   produce(world, 'bcd', 'bcdb')
   produce(world, 'c', 'c')
   expect(world.nodes.map(({ state }) => state.decided.length)).toEqual([0, 0, 1, 0])
@@ -37,15 +38,17 @@ test('a producer does not leave a block that it has just proposed, while its dis
   const world = new ProducerWorld(four)
   produce(world, 'bcd', 'bc')
 
-  // Returns the slot of the newest block that d has made. A producer sends a block to itself first, and publishes it
-  // once it is durable. That message is not delivered here, as with a slow disk.
+  // Lets `turns` turns pass, gives d its turn, and returns the slot of the newest block that d has made. A producer
+  // adds its block to its own tree only when a message to itself says that the block is durable. That message is not
+  // delivered here, as with a slow disk.
   const takeTurnOfDAfter = (turns: number): number => {
     world.now += turns * turnMs
     world.fire('d', 'turn')
     return world.node('d').state.produced.block.slot
   }
 
-  // d's block in slot 3 gets block 1 proposed. In slot 7, d must not make another block on a branch without that one.
+  // d's block in slot 3 is the third confirmation of block 1. At d's next turn, in slot 7, that block is still not in
+  // its tree. A new block would start a branch without it, so d must skip the turn.
   const newestAfterSlot3 = takeTurnOfDAfter(1)
   expect(newestAfterSlot3).toBe(3)
   const newestAfterSlot7 = takeTurnOfDAfter(4)

@@ -13,7 +13,8 @@ import { Steps, type State } from './model/steps.ts'
 // one sequence number, whose value is the request x, the request y, or the null request. Faulty replicas may send
 // anything that they can sign, to any replica, at any time. A message that was sent can be delivered at any later time.
 //
-// The model keeps only a few fields of each replica. Its `prepared` and `decided` are null until it gets that far.
+// A state's `processes` are the honest replicas, each with only a few fields. `prepared` and `decided` are null until
+// the replica gets that far, and `failed` is null unless one of its assertions has failed.
 
 export interface PbftBounds {
   /** The highest view that a replica may enter. */
@@ -26,6 +27,7 @@ export interface PbftBounds {
 
 /** A model that runs the production class with every message that it can receive. */
 export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, SentMessage> {
+  // The faulty replicas wrap around: two of them that begin at index 3 are the replicas 3 and 0.
   const distanceFromFirstLiar = (i: number): number => (i - bounds.liar + replicas.length) % replicas.length
   const faulty = replicas.filter((_, i) => distanceFromFirstLiar(i) < bounds.liars)
   const honest = replicas.filter((id) => !faulty.includes(id))
@@ -42,8 +44,9 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
     names: honest,
     liars: faulty,
     actions: (state, take) => steps.all(state, take),
-    // The two requests are interchangeable, so states that differ only by swapping x and y count as one. The swap
-    // applies to the contents of each replica and message. It moves no replica, so `number` returns the same index.
+    // The two requests are interchangeable, so states that differ only by swapping x and y count as one. A symmetry
+    // says what becomes of each part of a state. `number` gives a replica's new index, which stays the same here.
+    // `process` and `message` swap x and y inside a replica and a message.
     symmetry: [
       {
         number: (process) => process,

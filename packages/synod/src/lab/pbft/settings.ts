@@ -20,6 +20,10 @@ export interface PbftSettings extends StoreSettings {
  */
 const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 
+/**
+ * Draws the settings of one run. `choose(stream, n)` draws an integer below n. Most sizes and intervals are far below
+ * production's, so that even a short run reaches checkpoints and snapshots. `PbftOptions` explains each option.
+ */
 export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
   // The fallback is never used. It only shows the compiler that there is a result.
   const drawOneOf = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
@@ -39,15 +43,18 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Pbf
   const drawn = {
     pbft: {
       checkpointInterval,
+      // PBFT needs a window of at least two checkpoint intervals.
       window: checkpointInterval * drawOneOf([2, 3, 4]),
       viewChangeTimeout: pace / 2,
       viewChangeTimeoutMax: 4 * pace,
+      // This is the longest that PBFT allows: a fifth of the view-change timeout.
       statusInterval: pace / 10,
       commitDelay: drawOneOf([0, 5, pace / 20]),
       maxMessageBytes: drawOneOf([64, 1024, 65_536]),
       snapshotInterval,
       snapshotBytes: drawOneOf([4096, 1024 * 1024]),
     },
+    // The member is the layer around the protocol, which keeps its journal and its snapshots.
     member: memberSettings({
       electionTimeoutMin: pace,
       entries: snapshotInterval,
@@ -57,7 +64,7 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Pbf
     }),
     liars,
   }
-  // A tenth of the runs have the extra clients.
+  // A tenth of the runs have extra clients, which watch keys and take locks.
   const extraClients = choose(stream, 10) === 0 ? { watchesAndLocks: true } : {}
   // The server and the library set a few of a member's options differently, so those are drawn too.
   const member = withHostOptions(stream, drawn.member, { isByzantine: true })

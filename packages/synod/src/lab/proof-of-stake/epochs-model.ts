@@ -13,7 +13,8 @@ import { contradict } from './conflicting-votes.ts'
 // checker tries every way in which the validators can divide their votes between them.
 //
 // An epoch has two slots here, and its first block is the checkpoint that validators vote for. Each branch is a `Side`,
-// to which `addBlock` applies both the protocol's rules and an independent implementation of them.
+// to which `addBlock` applies both the protocol's rules and an independent implementation of them. If the two disagree,
+// the side's `mistake` says how.
 
 /** The whole state of the model. The model checker keeps it as shared state, and has no processes or messages. */
 interface World {
@@ -30,8 +31,11 @@ const timings = ['in time', 'an epoch late'] as const
 type Timing = (typeof timings)[number]
 
 export interface EpochBounds {
+  /** The number of validators. */
   readonly participants: number
+  /** How many of them are Byzantine. */
   readonly liars: number
+  /** The number of epochs in which they vote. */
   readonly epochs: number
 }
 
@@ -54,6 +58,7 @@ export function epochsModel({ participants, liars, epochs }: EpochBounds): Model
   const first = { sides, epoch: 1, lastVotes: roles.honest.map(() => undefined), offended: false }
   return {
     initial: [{ processes: [], shared: first, messages: [] }],
+    // `take(name, changes)` declares one step that is possible in this state.
     actions({ shared: world }, take) {
       if (world.epoch > epochs) return
 
@@ -103,6 +108,7 @@ interface EpochChoices {
 /** Lets the validators vote, and adds two blocks to each branch: one in this epoch, and the first of the next. */
 function afterEpoch(world: World, choices: EpochChoices, options: ProofOfStakeOptions): World {
   const { epoch } = world
+  // The loop over the branches below updates these two, whenever an honest validator votes.
   const lastVotes = [...world.lastVotes]
   let { offended } = world
 

@@ -24,16 +24,19 @@ test('finality continues without one of four validators, and stalls without two'
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
   const finalizedEpoch = (id: string): number => world.node(id).state.finalized.epoch
 
+  // Three of the four have more than two thirds of the stake.
   world.partition(['a', 'b', 'c'], ['d'])
   world.pass(24)
   expect(finalizedEpoch('a')).toBeGreaterThan(1)
 
+  // Neither half has two thirds. Earlier votes get three epochs to take effect, and then nothing more becomes final.
   world.partition(['a', 'b'], ['c', 'd'])
   world.pass(12)
   const before = finalizedEpoch('a')
   world.pass(12)
   expect(finalizedEpoch('a')).toBe(before)
 
+  // Six epochs after the partition has healed, all agree again, and finality is well beyond where it stalled.
   world.heal()
   world.pass(24)
   expect(new Set(world.ids.map(finalizedEpoch)).size).toBe(1)
@@ -55,8 +58,9 @@ test('pitfall N14: branches that conflict with a finalized block are pruned', ()
   world.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted: state.finalized.root }, 'd'))
   expect(blocksOffChain()).toBeGreaterThan(0)
 
+  // Five epochs later, finality has passed the fork. `open` lists the blocks that are not final yet: fewer than three
+  // epochs' worth are left, and d's branch is gone.
   world.pass(20)
-  // Fewer than three epochs of blocks are left open, which means not final.
   expect(state.open.length).toBeLessThan(12)
   expect(blocksOffChain()).toBe(0)
 })

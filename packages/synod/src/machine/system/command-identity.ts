@@ -3,15 +3,19 @@ import { canonicalText } from '../plain/plain-value.ts'
 import { isRichText } from '../values.ts'
 import { hashOf } from './pages.ts'
 
-// The hashes by which an idempotency key recognizes its command, so that a reuse of the key for another command is
-// noticed. The proposer computes a _fingerprint_, and the key stores an _identity_.
+// A caller may give a command an idempotency key, so that a retry is not applied twice. To notice if the key is reused
+// for another command, the cluster stores a hash of the command with the key:
+//
+// - The member that proposes the command computes its _fingerprint_, a number, and sends it along.
+// - Every member stores the command's _identity_, a text that is usually just that fingerprint.
 
-/** Hashes an encoded request, whatever the order of its fields. Keys store the result, so it must never change. */
+/** Hashes an encoded command, whatever the order of its fields. The result is stored, so it must never change. */
 export function fingerprintOf(text: string): number {
-  // A rich text is JSON behind a one-character mark.
+  // A value with a Map, a Date or the like is encoded as _rich text_: the mark `~`, followed by JSON. `canonicalText`
+  // writes the JSON again with sorted keys. It uses 'command' only in error messages.
   const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
 
-  // The top 26 bits of two hashes make an integer of 52 bits.
+  // Two 32-bit hashes with different seeds each give their top 26 bits. A number can hold those 52 bits exactly.
   const high = hashOf(1, sorted) >>> 6
   const low = hashOf(~sorted.length, sorted) >>> 6
   return high * 2 ** 26 + low
@@ -29,7 +33,7 @@ export function identityOf(fingerprint: number, command: string, isHashedByMembe
   return `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}`
 }
 
-/** Whether the command has the stored identity. The command's own is computed in the same one of the two forms. */
+/** Whether the command has the stored identity. A leading `#` tells which of the two forms has to be compared. */
 export function matchesIdentity(stored: string, fingerprint: number, command: string): boolean {
   const isHashedByMembers = stored.startsWith('#')
   return stored === identityOf(fingerprint, command, isHashedByMembers)

@@ -3,8 +3,9 @@ import { crc32, seeded } from '../../core/index.ts'
 import { VirtualDisk } from '../../simulator/index.ts'
 import { Directory } from './directory.ts'
 
-// Goal: an earlier release never starts on a directory that it would misread, and this release starts on older ones.
-// Method: check the format version in the file `openings`, which a member writes at every start.
+// Goal: a release refuses a directory that a later release has used, because it might misread it, but starts on older
+// ones. Method: check and alter the format version in the file `openings`. A member rewrites that file at every start,
+// with the number of the start, its `epoch`.
 
 /** The offset of the format version in a metadata file. */
 const versionAt = 8
@@ -12,6 +13,7 @@ const currentVersion = 5
 
 /** Returns a directory in which a start has written `openings`. `runDisk` completes all disk operations. */
 function directoryAfterStart(): { disk: VirtualDisk; directory: Directory; runDisk: () => void } {
+  // The disk queues its operations here. The test needs none of its other callbacks.
   const calls: (() => void)[] = []
   const disk = new VirtualDisk({
     random: seeded(1),

@@ -10,11 +10,13 @@ import { chainBegunWith, scheduleAfterVote } from '../../../test/fixtures/delega
 // Goal: a stored chain keeps the unsafe election rules of earlier releases until its operators choose the slot from
 // which the safe rules apply, `safeElectionsFrom`. A slot is the number of a producer's turn.
 //
-// `chainBegunWith(option)` runs a chain to slot 10, with the producers 'abcd', which stands for a, b, c and d. With
-// `Infinity`, it is like one that an earlier release has stored. `restartWith(option)` restarts all nodes.
+// `chainBegunWith(from)` runs a chain to slot 10, with the producers a, b, c and d. `restartWith(from)` restarts all
+// nodes. Both take the value of `safeElectionsFrom`: undefined omits the option, and `Infinity` means "never", which
+// gives a chain like one that an earlier release has stored.
 //
-// In `scheduleAfterVote`, a node with a tenth of the stake votes for new producers, and twelve turns pass. Under the
-// earlier rules, the first voter decides alone, so the schedule changes. Under the safe rules, it stays.
+// `scheduleAfterVote(world, 'cdef')` lets a node with a tenth of the stake vote for c, d, e and f, and returns the
+// producers twelve turns later. That shows which rules apply. Under the earlier rules, the first voter decides alone,
+// so it returns 'cdef'. Under the safe rules, the producers stay the same.
 
 test('a new chain has the safe rules, also after a restart', () => {
   const { world, restartWith } = chainBegunWith(undefined)
@@ -55,7 +57,8 @@ test('an election that is waiting at the chosen slot ends under the rules that h
   restartWith(13)
 
   expect(scheduleAfterVote(world, 'cdef')).toBe('cdef')
-  // `electedAt` is the height of the election. The safe rules would have raised the branch's `term` to it.
+  // `electedAt` is the height of the election. `term` ranks competing branches, and only the safe rules raise it: under
+  // them it would be 11 too.
   expect(headOf(world.node('a'))).toMatchObject({ electedAt: 11, term: 0 })
 })
 

@@ -32,19 +32,16 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
 //
 // - A _ballot_ is a _round_ number and the ID of its candidate. `state.promised` is the highest ballot promised here.
 //   A member campaigns in `nextRound`, which is above both that ballot's round and `state.highestRoundSeen`.
-// - An _electorate_ is the set of voters for a slot. The slots that are not decided yet normally share one electorate,
-//   but have two during a membership change. `openElectorates` lists them, and a candidate needs a majority of each.
-//   The _electors_ are the members of any of them.
+// - An _electorate_ is the set of voters for a slot. A membership change takes effect `options.alpha` slots after its
+//   own, so the undecided slots may have different electorates. `openElectorates` lists them, and a candidate needs a
+//   majority of each. The _electors_ are the members of any of them.
 // - A member is _under repair_ if it has lost journal records, and so may have forgotten a promise. It takes no part in
 //   ordinary elections. If most members are under repair, the operator may allow a _recovery election_, in which they
 //   do take part, and in which the candidate needs the promise of every voter.
 //
-// One rule exists only for the sake of repairs: no candidate campaigns more than `roundStepMax` rounds above a round
-// that a quorum has on disk. A member under repair can therefore ask a quorum for their rounds, and work out how high
-// its forgotten promise can have been.
-//
 // `awaitElection` restarts the election timer, and `awaitPromises` does the same with extra time for slow disks.
-// `becomeFollower(paxos, undefined)` makes this member a follower that knows no leader.
+// `becomeFollower(paxos, undefined)` makes this member a follower that knows no leader. `promise` only stores a promise
+// on disk, and `sendPromise` sends it.
 
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
@@ -132,9 +129,12 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // be a voter.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // Suppose that this member has promised round 5, and is asked to support round 2,000. The candidate may take such a
-  // large step only if a quorum has a nearby round on disk, so first record a promise for round 1,999. A recovery
-  // election is exempt: its candidate hears from every voter, so a forgotten promise cannot hide a value from it.
+  // A candidate may campaign at most `roundStepMax` rounds above a round that a quorum has on disk. That lets a member
+  // under repair work out from a quorum's rounds how high its forgotten promise can have been.
+  //
+  // So if this member has promised round 5, and is asked to support round 2,000, it first records a promise for round
+  // 1,999. A recovery election is exempt: its candidate hears from every voter, so a forgotten promise cannot hide a
+  // value from it.
   const isLargeStep = round > state.promised.round + roundStepMax
   if (granted && isLargeStep && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
@@ -156,7 +156,10 @@ function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId,
   return candidateDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
 }
 
-/** Whether a campaign in `nextRound` would be more than `roundStepMax` above `supported`, a round that a quorum has. */
+/**
+ * Whether a campaign in `nextRound` would be more than `roundStepMax` above `supported`, a round that a quorum has.
+ * `onCanvass` explains why such a step is not allowed.
+ */
 function isTooFarBeyond(paxos: MultiPaxosContext, supported: Term): boolean {
   return nextRound(paxos) > supported + roundStepMax
 }
@@ -208,6 +211,7 @@ export function campaign(paxos: MultiPaxosContext, { transfer }: Pick<Prepare, '
   const ballot = { round: nextRound(paxos), id: env.self }
   promise(paxos, ballot)
   state.role = 'candidate'
+  // `onPromise` collects here the accepted values that the promises report.
   state.adopted = {}
   awaitPromises(paxos)
 

@@ -29,6 +29,9 @@ export interface MultiPaxosContext {
 /**
  * Writes a record and applies it. This is the only way that persistent state changes at run time, so replaying the
  * journal yields the same state.
+ *
+ * `assertForward` checks that the record lowers neither the promise nor the decided slot. `fold` applies it to the
+ * state, just as a replay does.
  */
 export function record(paxos: MultiPaxosContext, durable: Durable): void {
   assertForward(paxos.state, durable)

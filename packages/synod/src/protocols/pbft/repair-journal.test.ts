@@ -4,17 +4,15 @@ import { pbftWorld, propose, tell, type PbftWorld } from '../../../test/fixtures
 import type { Durable, Snapshot } from './messages.ts'
 import { decidedOf, executedOf, initialState } from './state.ts'
 
-// A replica whose journal has a gap "repairs" itself: it executes the requests again, and does not vote meanwhile.
-// These tests check what it takes from the records after the gap.
+// A replica whose journal has a gap _repairs_ itself: it discards its state, gets the requests from its peers and
+// executes them again. It does not vote meanwhile. These tests check what it takes from the records after the gap.
 //
-// A journal consists of segments. Each begins with a "head", a record that sums up the replica's state, and that
-// `checkpoint()` returns. `state.first` is the cluster's initial membership, which a replica needs in order to execute
-// the requests again from the first one.
+// Each segment of a journal begins with a _head_, a record that sums up the replica's state. `checkpoint()` returns it.
+// To execute the requests from the first one, a replica needs the cluster's initial membership, `state.first`.
 //
-// `pbftWorld` creates a replica for each letter, of which a is the first primary. Messages stay in flight until
-// `deliverAll` delivers those that match its filter. `tell(world, from, to, ...messages)` hands messages straight to a
-// replica. No time passes: `fire(id, 'status')` ends one of a replica's status intervals, at which it reports its
-// progress and resends what may be lost.
+// `pbftWorld` creates a replica for each letter, and `shortWindow` makes them agree on their state every two requests.
+// Messages stay in flight until `deliverAll`, except those that `tell(world, from, to, ...messages)` hands over.
+// `fire(id, 'status')` makes a replica report its progress, so that its peers send what it lacks.
 
 /** Restarts d as if its journal had a gap, followed by this one record. */
 function restartDWithRecordAfterGap(world: PbftWorld, record: Durable): void {
@@ -35,6 +33,7 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
   const beforeRemoval = snapshotOf('abcde', 0)
   const afterRemoval = snapshotOf('abcd', 1)
 
+  // The only record after the gap is a snapshot from after e's removal. It tells d that the voters are a, b, c and d.
   restartDWithRecordAfterGap(world, { type: 'snapshot', snapshot: afterRemoval, through: 8 })
 
   // Each letter of `from` is a replica that offers the snapshot to d. It offers twice, because d first needs offers
@@ -44,9 +43,9 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
     return world.node('d').status.decided
   }
 
-  // A snapshot from the earlier configuration is rejected.
+  // A snapshot from the earlier configuration is rejected, although two voters offer it.
   expect(decidedAfterOffers(beforeRemoval, 'ab')).toBe(0)
-  // The removed e does not count, so the second voter is b.
+  // The offers of a and e are not enough for the newer snapshot, because e was removed. With that of b, they are.
   expect(decidedAfterOffers(afterRemoval, 'ae')).toBe(0)
   expect(decidedAfterOffers(afterRemoval, 'b')).toBe(8)
 })
@@ -68,6 +67,7 @@ test('a repair takes the initial membership from a segment head after the gap, a
   world.fire('d', 'status')
   world.deliverAll()
 
+  // d has executed x again, which it could not have done without the initial membership.
   expect(world.node('d').status).toMatchObject({ decided: 1, repairing: true })
 })
 
@@ -85,6 +85,7 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   restartDWithRecordAfterGap(world, head)
 
   const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
+  // d has not executed b's request again yet, but already uses the address.
   expect(decidedOf(state)).toBe(0)
   expect(contactOfB()).toBe('moved')
 
@@ -96,6 +97,8 @@ test('a repair uses the newest peer addresses on disk until execution has caught
     for (const id of world.ids) world.fire(id, 'status')
     world.deliverAll()
   }
+
+  // The repair is still in progress, so the new address does not come from its end.
   expect(world.node('d').status.repairing).toBe(true)
   expect(contactOfB()).toBe('moved again')
 })

@@ -54,15 +54,18 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
 }
 
 /**
- * The blocks among which the fork choice searches for the head: the block `base` and its descendants. To keep the
- * search short, the base moves up from the finalized block for as long as the head is certain to descend from it.
- * `Strands` stores the blocks, as runs without a fork.
+ * The blocks among which the fork choice searches for the head: the block `base` and its descendants. The inherited
+ * fields store them as _strands_, which are runs of blocks without a fork.
+ *
+ * The base starts at the finalized block. To keep the search short, it moves up for as long as the head is certain to
+ * descend from it.
  */
 export interface Candidates extends Strands {
   readonly base: BlockId
   /**
-   * No branch that is left out of the candidates has justified a later epoch than this. The fork choice prefers the
-   * latest justified checkpoint, so the candidates must reach this epoch too, or else they are rebuilt.
+   * The latest epoch that a branch outside the candidates can have justified. The fork choice prefers the latest
+   * justified checkpoint. So if this is 7 and the candidates have justified only epoch 6, the head might be on a branch
+   * that was left out, and the candidates are rebuilt.
    */
   readonly justifiedEpoch: number
   /** How many blocks at the start of `state.open` have been checked for descending from the base. */

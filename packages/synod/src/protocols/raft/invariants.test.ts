@@ -21,8 +21,10 @@ describe('a violation of log safety is detected for', () => {
   test('log matching', () => {
     const first = [node('a', { log: log(1, 2) })]
 
+    // Both logs have an entry of term 2 at index 2, but the entries before it differ.
     expect(violation('log matching', first, [node('b', { log: log(2, 2) })])).toContain('entry 2 of b')
 
+    // The terms agree, but b's entry 2 holds a membership, and a's does not.
     const other = { term: 2, membership: simpleMembership(['x']) }
     expect(violation('log matching', first, [node('b', { log: [{ term: 1 }, other] })])).toContain('entry 2 of b')
     expect(violation('log matching', first, [node('b', { log: log(1, 2) })])).toBeUndefined()
@@ -70,6 +72,7 @@ describe('monotonicity', () => {
   })
 
   test('is violated if the term on disk goes back, even in another incarnation', () => {
+    // Only the disk goes back: the term in memory stays at 9. The incarnations need only differ.
     const diskInTerm3 = { ...node('a', { currentTerm: 9 }, { currentTerm: 3 }), incarnation: 3 }
     const diskInTerm2 = { ...node('a', { currentTerm: 9 }, { currentTerm: 2 }), incarnation: 2 }
 

@@ -10,15 +10,16 @@ import type { RaftState } from './state.ts'
 // entries that it had acknowledged. "Repair" in the README explains why the procedure below is safe.
 //
 // The member sends `askTerm` to its peers. Each responds with a _report_ (`tellTerm`) of its term, the length of its
-// log, and the members that it knows. `state.repair` then tracks three steps. The member skips the first two if its
-// readable records already settle them.
+// log, and the members that it knows. The repair has three steps, which `state.repair` tracks. The member skips the
+// first two if its readable records already settle them.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter. Until then, it acknowledges nothing. The flag
-//    `repair.hardState` says that this step is done. (The _hard state_ is the term and the vote. The function
-//    `hardState` returns those two values, for a journal record.)
-// 2. It learns the highest index that the lost log can have reached, which is `repair.through`. The flag
-//    `repair.bounded` says that this step is done.
-// 3. It gets those entries from the leader. Only then does it vote again.
+//     Step                                                        Done when                Until then
+//     1. Make sure that a forgotten vote or term cannot matter.   `repair.hardState`       no acknowledgements
+//     2. Learn how far the lost log can have reached (`through`). `repair.bounded`         no reports to others
+//     3. Get the entries up to there from the leader.             `repair` is undefined    no votes
+//
+// The _hard state_ is the term and the vote. `repair.hardState` is only a flag, while the function `hardState` returns
+// those two values for a journal record. `record` writes such a record, and also applies it to `state`.
 //
 // If most members have lost records, there is no leader to repair them. The operator can then allow a _recovery
 // election_ (recovery.ts), in which members under repair take part. `state.votedInRecovery` says that this one has.
@@ -59,9 +60,10 @@ export function repairWaitsFor({ repair, leader }: RaftState): string | undefine
 // Asking
 
 /**
- * Called at startup, once the journal is read. If records were lost, this starts step 1, and writes a note of the loss
- * to the journal (`noted`). The records after the note are written without the lost data. The note keeps a later
- * startup from taking those records as evidence that nothing is missing.
+ * Called at startup, once the journal is read. If records were lost, this starts step 1.
+ *
+ * It first writes a note of the loss to the journal (`noted`). Without the note, a later startup could find intact
+ * records at the end of the journal, and wrongly conclude that nothing is missing.
  */
 export function beginRepair(raft: RaftContext): void {
   const { state, env } = raft
@@ -80,8 +82,9 @@ export function beginRepair(raft: RaftContext): void {
 }
 
 /**
- * The members of the cluster, according to the log. If this member was added later and has lost its whole log, the log
- * names nobody. The members then come from the readable records after the gap (`repair.known`).
+ * The members of the cluster according to each membership in the log, with that membership's index. If this member was
+ * added later and has lost its whole log, the log names nobody. The members then come from the readable records after
+ * the gap (`repair.known`).
  */
 function knownMembers({ memberships, repair }: RaftState): readonly PlacedMembers[] {
   const inLog = placedMembers(memberships)
@@ -106,10 +109,11 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // The report lists the latest committed membership and all later ones. Suppose that d has been removed, and is in
-  // none of them. The asker then does not wait for d's report, and relies on us never to vote for d. To keep to that
-  // after a restart, our journal must say that the removal is committed. That record is written only if it is missing,
-  // so that a member with a full disk can usually still respond.
+  // The report lists the latest committed membership and all later ones. It is also a promise: if d is in none of them,
+  // the asker does not wait for d's report, and relies on us never to vote for d.
+  //
+  // To keep that promise after a restart, our journal must say that d's removal is committed. We write that record only
+  // if it is missing, so that a member with a full disk can usually still respond.
   const memberships = placedMembers(openMemberships(state))
   const committedMembershipIndex = memberships[0]?.index ?? 0
   if (committedMembershipIndex > recordedCommitIndex(state)) persistCommitIndex(raft)

@@ -25,6 +25,7 @@ export class BackgroundSync {
     this.failed = failed
   }
 
+  /** Whether every noted write has had its sync. If that sync has failed, `failed` was called. */
   get isComplete(): boolean {
     return !this.needsSync && !this.isSyncing
   }
@@ -37,11 +38,12 @@ export class BackgroundSync {
     this.needsSync = true
   }
 
-  /** Makes `mayBegin` false for the next second. */
+  /** Makes `mayBegin` false for the next second. The owner also calls this after an error, to delay its retry. */
   pause(): void {
     this.pausedUntil = this.ports.clock.now() + syncEvery
   }
 
+  /** If there was a write since the last sync, syncs the file. The first time, it then syncs the directory too. */
   beginIfNeeded(): void {
     const { disk } = this.ports
     if (!this.needsSync) return
@@ -50,19 +52,22 @@ export class BackgroundSync {
     this.needsSync = false
     this.isSyncing = true
 
-    const synced = (error: DiskError | undefined): void => {
+    const afterLastSync = (error: DiskError | undefined): void => {
       this.isSyncing = false
       if (error === undefined) this.hasDurableName = true
       else this.failed(error)
     }
     disk.sync(this.fileName, (error) => {
       // After the first successful sync of the file, its name in the directory must be made durable too.
-      if (error === undefined && !this.hasDurableName) disk.syncDirectory(synced)
-      else synced(error)
+      if (error === undefined && !this.hasDurableName) disk.syncDirectory(afterLastSync)
+      else afterLastSync(error)
     })
   }
 
-  /** Syncs the file and its directory at once, outside the schedule. Both syncs finish even if the member halts. */
+  /**
+   * Syncs the file and its directory now, outside the schedule. A member that halts gets no more callbacks, so the
+   * second sync does not wait for the first. That way, both finish even then.
+   */
   beginNow(): void {
     const synced = (error: DiskError | undefined): void => {
       if (error !== undefined) this.failed(error)

@@ -12,18 +12,24 @@ import type { Reporter } from './reporter.ts'
 interface GateParts {
   readonly member: Pick<LocalMember, 'electionTimeout' | 'peersRespondTo' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state'>
+  /** Keeps on disk the index up to which this member's reports no longer count. */
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'discardReports'>
+  /** Keeps the `doubt` about this member's state on disk. `suspect` sets it to `disputed`, and `confirm` clears it. */
   readonly quarantine: Quarantine
+  /** `own` is this member's last checksum, with the size of the state that it covers. */
   readonly reporter: Pick<Reporter, 'own'>
+  /** The phase of the replica's life, such as `serving`. This is not the data, which is `machine.state`. */
   readonly state: ReplicaState
+  /** `progressed` announces that `requiredState` may have changed. */
   readonly signals: Signals
   readonly faultModel: FaultModel
   readonly log: Logger
 }
 
 /**
- * Under PBFT, a faulty member can push the others' reports out of the state with its own, so a confirmation may never
- * come. A restarted member therefore waits for one only this many election timeouts.
+ * The cluster keeps only the reports for the newest indexes. Under PBFT, a faulty member can displace the others'
+ * reports with its own, so a confirmation may never come. A restarted member therefore waits for one only this many
+ * election timeouts.
  */
 const byzantineElectionTimeouts = 5
 
@@ -62,12 +68,15 @@ export class ServingGate {
     // While a peer's release cannot compare, a doubt could never end, so it is ignored.
     if (quarantine.doubt !== undefined && peersRespondToCompare(this.parts)) return quarantine.doubt
 
+    // A member waits after its start only if it can ask for a comparison, which takes a fully upgraded cluster, and if
+    // there is something to compare: at least one command has been applied.
     const { rules, commands } = machine.state
     return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
   }
 
   /** This member's reports up to this index describe a state that it has thrown away, in a repair or at a restart. */
   get discardedThrough(): Index {
+    // During a repair, that is every report from before the catch-up. `confirm` then stores that index in the guard.
     const { quarantine, guard } = this.parts
     return quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
   }
@@ -77,7 +86,10 @@ export class ServingGate {
     return index > this.doubtedThrough
   }
 
-  /** Only the first catch-up after a start or a snapshot counts: it replaces the Infinity. */
+  /**
+   * Called when the member has applied all that is committed, up to `index`. Only the first call after a start or a
+   * snapshot has an effect: it replaces the Infinity, and later calls have higher indexes.
+   */
   caughtUp(index: Index): void {
     this.doubtedThrough = Math.min(this.doubtedThrough, index)
   }
@@ -118,6 +130,8 @@ export class ServingGate {
     const { member, reporter, faultModel, signals, log } = this.parts
     if (!faultModel.isByzantine) return
 
+    // The wait is extended by the time that it takes to compute a checksum. In any state but `comparing`, `until` is
+    // Infinity.
     const digestMs = estimateDigestMs(reporter, 'background')
     const until = this.comparingSince + byzantineElectionTimeouts * member.electionTimeout + digestMs
     if (member.now() < until) return this.alarm.at(until)

@@ -31,11 +31,12 @@ function haltReasonOf(
   reported: Reported,
   { computedSum }: { computedSum?: number } = {},
 ): string | undefined {
+  // `length` is the size of the state, which plays no part in these tests.
   const own = computedSum === undefined ? undefined : { index, sum: computedSum, length: 1 }
   return findDifference(reportsOf(reported), self, own, voters)?.type
 }
 
-test('pitfall G9: the first difference from the majority is found, and none between equal states', () => {
+test('pitfall G9: the first difference from the majority is found, in the member that differs and in no other', () => {
   expect(haltReasonOf('a', { a: 1, b: 1, c: 2 })).toBeUndefined()
   expect(haltReasonOf('c', { a: 1, b: 1, c: 2 })).toBe('outvoted')
 })
@@ -46,6 +47,7 @@ test('a member is outvoted if a restart gives it another state than it had repor
 
 test('one report against one halts nobody, but three different reports are a split', () => {
   expect(haltReasonOf('b', { a: 1, b: 2 })).toBeUndefined()
+  // A member looks for a split only at an index for which its running process has computed a checksum.
   expect(haltReasonOf('b', { a: 1, b: 2, c: 3 }, { computedSum: 2 })).toBe('split')
 })
 
@@ -54,7 +56,8 @@ test('a learner has no vote, but must match the majority', () => {
 })
 
 // Some machines can write different snapshots of equal states, so they also report a checksum of the `content`. It is
-// null if the state has no such checksum, and undefined if the checksum is not known.
+// null if the state has no such checksum, and undefined if the checksum is not known. In each case below, c's snapshot
+// differs from those of a and b. It is spared only if the contents are equal, or could still turn out to be.
 test.each([
   { why: 'the contents are equal', peersContent: 5, ownContent: 5, halts: false },
   { why: 'the peers’ content is unknown', peersContent: undefined, ownContent: 5, halts: false },
@@ -86,7 +89,8 @@ test('a copy does not help to outvote a member', () => {
 // - `confirmed`: a majority has the same state.
 // - `likely`: a majority has it only if copies are counted, and a silent voter could still object.
 // - `disputed`: a peer has another state, and no majority has decided between the two.
-// - `open`: more reports are needed.
+// - `open`: more reports are needed. That includes the case in which a would be `likely`, but its state was disputed
+//   earlier: the silent voter may be the one that differed.
 test.each<{ when: string; a: number | Partial<Report>; peers: Reported; finding: Finding }>([
   { when: 'a peer agrees', a: 1, peers: { b: 1 }, finding: 'confirmed' },
   { when: 'a peer agrees, and the other differs', a: 1, peers: { b: 1, c: 2 }, finding: 'confirmed' },
@@ -98,7 +102,7 @@ test.each<{ when: string; a: number | Partial<Report>; peers: Reported; finding:
   { when: 'it is a copy of a disputed state, and c is silent', a: copy, peers: { b: disputed }, finding: 'open' },
   { when: 'all voters agree, even if two are copies', a: disputed, peers: { b: copy, c: copy }, finding: 'confirmed' },
 ])('member a finds its state $finding if $when', ({ a, peers, finding }) => {
-  // Member a has computed the same digest that it has reported.
+  // Member a has computed the same checksum that it has reported.
   const own = { ...reportOf('a', a), content: null, length: 1 }
   // No member may lie, so one that differs is enough for a dispute.
   const faultyMax = 0

@@ -1,7 +1,10 @@
 import type { Index, NodeId } from '../../core/index.ts'
 import type { VotesNote } from '../../machine/index.ts'
 
-/** One member's votes on whether some commands are rejected, and the index of the log entry that has them. */
+// A command may throw on only some members, so the members vote on whether it counts as rejected. Each puts its votes
+// into a _note_, a log entry that Synod itself writes.
+
+/** One member's note with votes, and the index of its log entry. */
 interface DecidedNote {
   readonly index: Index
   readonly author: NodeId
@@ -11,7 +14,10 @@ interface DecidedNote {
 /** A queue of the notes with votes whose log entries are decided, but not yet applied. The oldest comes first. */
 export class UnappliedNotes {
   private notes: DecidedNote[] = []
-  /** How many of `notes` have been taken. They are removed all at once, because a replay may have very many. */
+  /**
+   * How many of `notes` have been taken. They stay in the array until all are taken, because removing them one by one
+   * would be slow when a replay of the log has queued very many.
+   */
   private takenCount = 0
 
   /** Undefined if the queue is empty. */

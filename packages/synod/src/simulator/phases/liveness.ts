@@ -44,6 +44,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const { world, subjectRun, patience } = context
   removeObstacles(context)
 
+  // This cuts all links, until `partition.end()`.
   const partition = new TotalPartition(world)
   // The choice of the core depends on what the nodes hold, which is known only once they have read their disks.
   context.advance(startupTime(patience), () => false)
@@ -57,6 +58,8 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   // From here on, a bug would make the check fail, so the run counts as a test of it.
   context.check.markInForce()
   const began = world.now
+  // The system under test may ask for extra time, in which the core's lagging nodes catch up. It also decides what
+  // counts as progress (`settled`), and says what a node that makes none is waiting for (`waitsFor`).
   const timeLimit = patience + (subjectRun.catchUpTime?.(core) ?? 0)
   // `advance` asks whether the core has settled only after an event, so make sure that there is one.
   world.schedule.after(0, () => undefined)

@@ -6,13 +6,16 @@ const scannedAtStart = 256 * 2 ** 20
 const scannedPerStep = 2 ** 20
 /**
  * The pause between two scans, in ticks. There are 20 ticks a second, so the pause is five seconds, plus nine times as
- * long as the last scan took.
+ * long as the last scan took. A scan takes one step per tick, so scanning uses at most a tenth of all ticks.
  */
 const pauseTicks = { base: 100, perStep: 9 }
 
 /**
  * Paces the scans of a database file. A _scan_ reads the whole file, checks it against its checksum, and throws if it
  * is damaged. Scans run one after another, in small steps and with a pause in between.
+ *
+ * The file itself keeps the position. `file.verify(bytes)` reads that many more bytes, and returns true if that has
+ * completed a scan.
  */
 export class BackgroundScan {
   /** How many steps the current scan has taken. */

@@ -31,7 +31,7 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
   }
 
   for (const round of [1, 2]) {
-    // The file grows, with a row near its end that must move when it shrinks.
+    // The file grows by 10 MiB. A row of several pages is added behind them, and must move when the file shrinks.
     fill(store, 10)
     const lastRowid = 10 * round
     run(store, `INSERT INTO loose (rowid, v) VALUES (${lastRowid}, printf('%.9000c', 'y'))`)
@@ -41,7 +41,7 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
     save(store, round)
     await expect.poll(sizeAfterMaintenance, patiently).toBeLessThan(5)
 
-    // Copying the database verifies its checksum.
+    // `copy` loads a snapshot into another store, which verifies its checksum. The moved row must be there.
     const other = open(folder())
     copy(store.snapshot(), other, 1)
     expect(run(other, 'SELECT max(rowid) AS last FROM loose')).toEqual([{ last: lastRowid }])
@@ -56,6 +56,7 @@ test('a crash while the file shrinks leaves a valid checksum', () => {
   save(store, 1)
   store.close()
 
+  // Reopen the database, and delete the 5 MiB, so that the file begins to shrink.
   const again = open(directory)
   run(again, 'DELETE FROM t')
   save(again, 2)
@@ -70,7 +71,10 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
   const directory = folder()
   const warnings: string[] = []
   const store = open(directory, first, { log: { ...silent, warn: (message) => void warnings.push(message) } })
-  /** Inserts `size` MiB, and then saves often enough for several checkpoints to be attempted. */
+  /**
+   * Inserts `size` MiB, and then saves often enough for several checkpoints to be attempted. A checkpoint copies the
+   * WAL into the file, and `whenReady` waits until the storage is no longer busy.
+   */
   const write = async (size: number): Promise<void> => {
     fill(store, size)
     for (let i = 0; i < 12; i++) {
@@ -89,6 +93,7 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
   await write(64)
   expect(warnings).toEqual([])
 
+  // Without the snapshot, only the outside reader explains the size of the WAL.
   snapshot.close()
   const warningsAfterSave = (): string[] => {
     save(store, 1)

@@ -8,10 +8,15 @@ import type { KeyId } from '../key.ts'
 /**
  * Finds a key's ID by its bytes. It combines a sorted tree, which has all keys, with a faster cache, which has most.
  *
+ * The tree compares keys as strings (`keyText`), and can also count the keys in a range. The ID 0 means "no key".
+ *
  * Restoring a snapshot is a special case. A snapshot does not list its keys in key order, and inserting them into the
- * tree one by one would take half the time of the restore. So a restore calls `deferOrder`, adds all keys, and then
- * runs `order`, which sorts the keys and builds the tree in one pass. While ordering is deferred, the tree has only the
- * keys that the cache has evicted. The tree normally also counts the keys in a range, which it cannot do meanwhile.
+ * tree one by one would take half the time of the restore. So a restore _defers_ the ordering:
+ *
+ * 1. It calls `deferOrder`.
+ * 2. It adds all keys. They go into a list and the cache, and the tree gets only those that the cache evicts. So `find`
+ *    works meanwhile, but counting does not.
+ * 3. It runs `order`, which sorts the list and builds the whole tree in one pass.
  */
 export class KeyIndex {
   readonly tree: KeyTree
@@ -41,6 +46,7 @@ export class KeyIndex {
 
   /** Indexes the key that was just added to the table. If ordering is deferred, the key is only appended to a list. */
   add(key: KeyId, bytes: Uint8Array): void {
+    // The list has one item for each key in the table, so the newest key goes at the index `size - 1`.
     if (this.unordered === undefined) this.tree.insert(key, keyText(bytes))
     else this.unordered = withKeyAt(this.unordered, this.table.size - 1, key)
     this.addToCache(key, hashOf(bytes))

@@ -13,7 +13,7 @@ const aKey = fc.oneof(
   fc.integer({ min: 1000, max: 1050 }).map((length) => new Uint8Array(length).fill(7)),
 )
 
-test('records can be added, changed and removed, and their memory is reused', () => {
+test('after any additions and removals, each remaining record still has its own key and place', () => {
   fc.assert(
     fc.property(fc.array(fc.record({ bytes: aKey, stays: fc.boolean() }), { maxLength: 200 }), (steps) => {
       const table = new KeyTable()
@@ -37,6 +37,8 @@ test('records can be added, changed and removed, and their memory is reused', ()
         }
       }
 
+      // New records reuse the memory of removed ones, which must not damage a record that has stayed. `keyText` and
+      // `keyBytes` convert a key to a string and back. `compare` is negative if the record's key sorts before the text.
       expect(table.size).toBe(known.size)
       for (const [text, id] of known) {
         expect(table.text(id)).toBe(text)
@@ -64,6 +66,7 @@ test('a record stores any place, along with the key length and whether the key e
       expect(table.exists(id)).toBe(exists)
       expect(table.length(id)).toBe(bytes.length)
       expect(table.byteAt(id, bytes.length - 1)).toBe(bytes.at(-1))
+      // Beyond the end of the key, `byteAt` returns -1.
       expect(table.byteAt(id, bytes.length)).toBe(-1)
     }),
   )

@@ -3,9 +3,11 @@ import type { ReclaimBounds } from './revision-page.ts'
 import type { RevisionLog } from './revisions.ts'
 
 /**
- * Frees the changes in the revision log that a compaction has made obsolete. The `Store` calls `begin` after a
- * compaction, which starts a _pass_ over the pages of the log. It then calls `step` repeatedly, to process a few pages
- * at a time.
+ * Frees the changes in the revision log that a compaction has made obsolete. That log has every put and deletion in
+ * order, divided into pages. A change is _obsolete_ if no read at the compacted revision or later can return it.
+ *
+ * The `Store` calls `begin` after a compaction, which starts a _pass_ over the pages. It then calls `step` repeatedly,
+ * to process a few pages at a time.
  *
  * Three revisions, the _bounds_, decide what a pass may free:
  *
@@ -23,14 +25,16 @@ import type { RevisionLog } from './revisions.ts'
  */
 export class Reclaiming {
   private readonly log: RevisionLog
-  /** Called for each change that is freed. */
+  /** Called for each change that is freed, with the ID of its key and its position in the log. */
   private readonly forget: (key: KeyId, place: Place) => void
   /** The index of the next page to process, or undefined if no pass is in progress. */
   private nextPage: number | undefined
   /**
-   * The bounds of the current pass, copied when it began. They must not rise during the pass. Otherwise the pass could
-   * keep a key's deletion in one page, and then free its last deletion in a later page. That would free the key's
-   * record, to which the first deletion still refers.
+   * The bounds of the current pass, copied when it began. They must not rise during the pass.
+   *
+   * Suppose that a key was deleted at 8, created again, and deleted at 12. With `keptFrom` at 7, the pass keeps the
+   * first deletion. If the bound then rose to 15, the pass would free the second, and with it the key's record, to
+   * which the first deletion still refers.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */

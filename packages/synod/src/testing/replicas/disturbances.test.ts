@@ -3,8 +3,8 @@ import { seeded } from '../../core/index.ts'
 import type { SimulatedNode, World } from '../../simulator/index.ts'
 import { Disturbances } from './disturbances.ts'
 
-// `Disturbances` injects the random faults of a simulation. Method: a stand-in for the world records the links that each
-// fault cuts. Timers are fired by hand. The link from a to b is named `a>b`.
+// `Disturbances` injects the random faults of a simulation. Method: a stand-in for the world records the links that
+// each fault cuts. Timers are fired by hand. The link from a to b is named `a>b`.
 
 /** The links that the first fault of this seed cuts, between two members whose names end alike. */
 function linksCutBy(seed: number): string[] {
@@ -22,6 +22,7 @@ function linksCutBy(seed: number): string[] {
     schedule: { after: (_delay: number, timer: () => void) => timers.push(timer) },
   }
 
+  // The constructor schedules the faults, so the object itself is not needed. Crashes and restarts do nothing here.
   void new Disturbances(world as unknown as World<SimulatedNode>, { crash: () => undefined, start: () => undefined })
   // The first timer injects the first fault.
   timers[0]?.()
@@ -33,7 +34,8 @@ test("a one-way partition cuts only the link to the member, also if another name
   // With this many seeds, each kind of fault hits each member.
   const faults = Array.from({ length: 200 }, (_, seed) => linksCutBy(seed))
 
-  // A one-way partition of a cuts only the link to a. The link to ba stays, although its name also ends with "a".
+  // A one-way partition of a must cut `ba>a` alone. Code that looked for link names ending in "a" would cut `a>ba` too,
+  // and no fault would then give the first of these lists.
   expect(faults).toContainEqual(['ba>a'])
   expect(faults).toContainEqual(['a>ba'])
 })

@@ -98,13 +98,15 @@ export class IdleTime {
 
     if (hasEffects || timerDue < Infinity) activity.sawPendingWork()
 
-    // An event that is due before the next review needs no jump.
+    // With no event left to wait for, the scenario may be hanging. An event that is due before the next review needs no
+    // jump.
     if (next === Infinity) activity.throwIfQuiet()
     else if (next > clock.now + reviewEveryMs) clock.skipTo(next)
   }
 
   /** The time until the first machine timer is due. It is Infinity if none is set, and negative if it is overdue. */
   private timeUntilMachineTimer(replicas: readonly Replica[]): number {
+    // `firstTime` is the time of day at which the earliest timer of a replica's state machine is due.
     const times = replicas.map(({ machine }) => machine.state.system.timers.pending.firstTime)
     return Math.min(...times) - this.parts.clusterTime()
   }

@@ -6,7 +6,8 @@ import { electionTimeout } from './engine-world.ts'
 import { logEngineClaims } from './log-engine-suite.ts'
 import { randomWorld, type Dangers, type Met } from './random-world.ts'
 
-// Tests of Raft and Multi-Paxos as bare engines in an `EngineWorld`, without members or a store.
+// Tests Raft and Multi-Paxos as bare engines, without members or a store. They run in an `EngineWorld`, a small
+// simulator that checks their invariants after every event.
 
 const electionTimeoutMin = electionTimeout
 const heartbeatInterval = electionTimeout / 5
@@ -43,7 +44,10 @@ describe.each([
   { name: raft.name, play: (seed: number, dangers: Dangers) => randomWorld(raft, seed, dangers) },
   { name: multiPaxos.name, play: (seed: number, dangers: Dangers) => randomWorld(multiPaxos, seed, dangers) },
 ])('random runs of $name', ({ play }) => {
-  /** Runs the seeds from 1 to `seeds` with the extra faults in `dangers`, and counts how often each goal was met. */
+  /**
+   * Runs the seeds from 1 to `seeds` with the extra faults in `dangers`. Each run counts by name what has happened in
+   * it, such as `crash`, and this returns the sums. Lower bounds on them show that the runs have tested something.
+   */
   const runSeeds = (seeds: number, dangers: Dangers): Met => {
     const sum: Met = {}
     for (let seed = 1; seed <= seeds; seed++) {

@@ -7,8 +7,12 @@ import { isSnapshotChunk, putsAppliedBy, startPbftCluster } from '../../../../te
 // Goal: a peer that sends a snapshot wrongly or slowly cannot keep a lagging member from catching up. Method: d is the
 // lagging member. Each test makes a peer misbehave by replacing its methods, or by filtering its frames.
 //
-// `present(id)` returns a running member. Its `snapshots.fetcher` requests chunks, and its `snapshots.server` responds
-// with `core.transmit`. `run(ms, condition)` lets time pass, and returns whether the condition came true.
+// Peers keep offering their snapshots to d. Each offer calls d's `snapshots.fetcher.fetch(from, snapshot)`, which
+// requests the file in chunks, or ignores the offer. The peer responds in `snapshots.server.serve`. A sender is
+// replaced if it stalls for two seconds, or has not finished within its _turn_ of ten seconds.
+//
+// `present(id)` returns a running member. `putsAt(id, from, to)` submits a range of numbers at that member.
+// `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
 /** With these options, members take a snapshot every 20 entries, and keep none of the log before it. */
 const compactingOptions = {
@@ -47,7 +51,8 @@ test('a member that sends a snapshot too slowly is replaced by another one', () 
   // Only every fourth chunk from b arrives, and d waits a second before it asks again for a missing one.
   const cluster = clusterWithSlowSender((chunk) => chunk % 4 === 0)
 
-  // At first d is stuck with the five puts from before its crash. Later it gets all of them from another member.
+  // b never quite stalls, so halfway through its turn, d still has only the five puts from before its crash. After the
+  // turn, d gets all 120 from another member.
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
   expect(cluster.run(15_000, () => putsAppliedBy(cluster, 'd') === 120)).toBe(true)
@@ -63,8 +68,9 @@ function clusterWithDBehind(): TallyCluster {
 }
 
 /**
- * d calls `fetch` whenever a peer offers a snapshot. If d is idle, this lets an offer from b come first. The real offer
- * follows only if d has not accepted that of b.
+ * Makes b win every race to offer d a snapshot. If an offer arrives while d is idle, d first gets the same offer from
+ * b, and gets the real one only if it has ignored b's. If d is busy, the real offer arrives as usual. It is repeated if
+ * it has made d give up its fetch without beginning another.
  */
 function tryBFirstWhenIdle(cluster: TallyCluster): void {
   const { fetcher } = cluster.present('d').snapshots
@@ -86,6 +92,7 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
   cluster.start('d')
   tryBFirstWhenIdle(cluster)
 
+  // d is stuck with b until the transfer has stalled for two seconds. It must then prefer another sender.
   cluster.run(1500)
   expect(putsAppliedBy(cluster, 'd')).toBeLessThan(70)
   expect(cluster.run(2000, () => putsAppliedBy(cluster, 'd') === 70)).toBe(true)
@@ -115,6 +122,7 @@ test('a snapshot above the size limit is refused before any of it is stored, and
   tryBFirst(cluster)
 
   expect(cluster.run(3000, () => putsAppliedBy(cluster, 'd') === 70)).toBe(true)
+  // b was asked, but none of its chunks reached the file that receives the snapshot.
   expect(serve).toHaveBeenCalled()
   const writesOfB = write.mock.calls.filter(
     ([name, , part]) => name === 'snapshot-incoming' && part.length === bytes.length,
@@ -135,12 +143,12 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
   // d tries b first for every offer, and gets b's next offer as soon as b has aborted.
   cluster.start('d')
   const { snapshots } = cluster.present('d')
-  const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
+  const originalFetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
   const handleGone = snapshots.fetcher.handleGone.bind(snapshots.fetcher)
   tryBFirst(cluster)
   snapshots.fetcher.handleGone = (from, gone) => {
     handleGone(from, gone)
-    fetch('b', offered)
+    originalFetch('b', offered)
   }
 
   expect(cluster.run(3000, () => putsAppliedBy(cluster, 'd') === 70)).toBe(true)
@@ -155,7 +163,8 @@ test('a snapshot is fetched even if every sender takes three seconds to send its
   cluster.kill('d')
   cluster.putsAt('a', 2, 70)
 
-  // Each peer waits three seconds before it serves a request for a chunk.
+  // Each peer waits three seconds before it serves a request for a chunk, which at first counts as a stall. d succeeds
+  // only because it gives later senders more time. `act` runs the delayed call inside the member.
   for (const id of ['a', 'b', 'c']) {
     const { snapshots } = cluster.present(id)
     const serve = snapshots.server.serve.bind(snapshots.server)

@@ -69,7 +69,11 @@ export class Router {
   link: Link | undefined
   private readonly options: RouterOptions
   private readonly events: RouterEvents
-  /** The members' addresses, from the options and from what members have reported. */
+  /**
+   * The members' addresses, from the options and from what members have reported. The `Target` of an address remembers
+   * the link that is `dialing` it, the number of recent `attempts`, and how and when its last link ended (`end`,
+   * `endedAt`). A link counts as `dialing` until it is chosen, so also while it is welcomed.
+   */
   private readonly targets = new Map<string, Target>()
   /** Replaced and silent connections, which stay open for their calls in flight. */
   private readonly draining = new Set<Link>()
@@ -77,6 +81,10 @@ export class Router {
   private readonly welcomed = new Set<Link>()
   /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
+  /**
+   * Keeps the client with one cluster. `refuseIfForeign` closes a link to another cluster, and `refuseIfRecovered` one
+   * to a cluster that has since recovered from a loss of data. Both return whether they have closed it.
+   */
   private readonly cluster: ClusterIdentity
   /** The status from which the addresses were last learned. Undefined if the client has never reached a member. */
   private learnedStatus: Link['status'] | undefined
@@ -110,6 +118,7 @@ export class Router {
   advance(isNeeded: boolean): void {
     const now = performance.now()
     if (this.welcomed.size > 0) this.chooseAmongWelcomed(now)
+    // Each new status from a member is a new object, so `!==` detects it.
     if (this.link !== undefined && this.link.status !== this.learnedStatus) this.learnAddresses(this.link)
 
     // Close a draining connection once its calls are done, or if its member can no longer complete them.
@@ -157,6 +166,7 @@ export class Router {
     if (replaced !== undefined) this.drain(replaced)
   }
 
+  /** Keeps the link open for its calls in flight. Its streams are ended, so that they continue on another link. */
   private drain(link: Link): void {
     this.draining.add(link)
     link.interruptStreams()
@@ -206,6 +216,7 @@ export class Router {
    * already connected, only the leader's address is of interest.
    */
   private dueTargets(now: number): [address: string, target: Target][] {
+    // The status of the connected member, if that is a follower.
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
     const leaderAddress = follower?.leader === undefined ? undefined : follower.addresses[follower.leader]
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
@@ -229,6 +240,10 @@ export class Router {
     }
   }
 
+  /**
+   * Opens a link. It calls `welcomed` after its handshake, `changed` for each later status, and finally `ended`. Before
+   * that, it calls `fellSilent` if the member sends nothing for `silenceMs` while calls are in flight.
+   */
   private dial(address: string, target: Target): void {
     target.attempts++
     target.dialing = new Link({

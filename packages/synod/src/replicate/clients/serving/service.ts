@@ -13,7 +13,9 @@ export type AdminHandlers = Readonly<Record<string, (input: unknown, signal: Abo
 
 interface ServiceParts {
   readonly cluster: string
+  /** This member's copy of the state machine. Its `local` is the member that takes part in the consensus. */
   readonly replica: Replica
+  /** Runs commands and queries. Its argument `'client'` marks a call that has come from a client's connection. */
   readonly calls: Calls
   readonly admin: AdminHandlers
   /** Signs answers for clients that trust no single member. Undefined unless the cluster runs PBFT. */
@@ -64,6 +66,9 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
     },
     status: statusReader(replica),
     command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
+      // A client may send the same command through several members. Its numbers let the cluster apply it only once:
+      // `sequence` numbers the command, `lowest` is the oldest that it still waits for, and `since` is the cluster's
+      // count of commands when it first sent this one. `key` is the idempotency key, if there is one.
       const client = { id: clientId, sequence, lowest, since }
       const options = { key, client, remote: caller } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
@@ -99,10 +104,13 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
 
   return () => {
     const { committedMembership, leader: leaderId, term } = local.status
+    // Clients know members by name, and `nameIn` takes the name from a member's ID.
     const leader = leaderId === undefined ? undefined : nameIn(leaderId)
+    // Why the member cannot serve commands now, if it cannot.
     const { problem } = events
+    // This rises each time that the cluster recovers after a majority has lost records.
     const generation = generationOf(term)
-    // The field is either true or absent from the message.
+    // Whether the leader runs each command before it is in the log. The field is either true or absent.
     const runsOnLeader = execution.isLeaderRequested || undefined
 
     const hasChanged =
