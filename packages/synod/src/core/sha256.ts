@@ -132,8 +132,8 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   // The specification shifts all eight variables by one place after each round. For speed, each paragraph below is one
   // round that shifts the variables' roles instead. After four rounds, swapping a–d with e–h restores the roles.
   for (let t = 0; t < 64; t += 4) {
-    // In the specification's terms, the five lines of a round compute Σ1(e), T1, the new e (kept in d), Σ0(a), and the
-    // new a (kept in h).
+    // In the specification's terms, the five lines of this first round compute Σ1(e), T1, the new e (kept in d),
+    // Σ0(a), and the new a (kept in h).
     let sum = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7))
     h = (h + sum + (g ^ (e & (f ^ g))) + (roundConstants[t] ?? 0) + (w[t] ?? 0)) | 0
     d = (d + h) | 0

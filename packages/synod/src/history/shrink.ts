@@ -8,9 +8,10 @@ import type { Start } from './window-starts.ts'
 // Reduces a non-linearizable set of calls by trial: leave out some calls, and search again. If there is still no
 // linearization, those calls do not matter. The _blocked_ call, at whose response the history fails, is always kept.
 //
-// The calls are the last part of a longer history, which may have left the system in one of several states. A _start_
-// is one such state, with the calls that can follow it. The calls are _refuted_ if they have no linearization from any
-// start. A `Meter` counts the steps, time and memory of all searches, and throws `LimitReached` at a limit.
+// The calls may be only the last part of a history, whose earlier calls can have left the system in one of several
+// states. A _start_ is one such state, with the calls that can follow it. The calls are _refuted_ if they have no
+// linearization from any start. A `Meter` counts the steps, time and memory of all searches, and throws `LimitReached`
+// at a limit.
 
 /**
  * One trial may take this many steps, plus three times as many as the search with all calls took. If it needs more, the

@@ -91,7 +91,7 @@ export function initialStart<Operation, Result, State>(
   return { state: model.initial, text: textOf(model.initial, model), calls }
 }
 
-/** Describes a state, or else encodes it. A model whose `encode` is 'lineage' has no encoding, so the text is empty. */
+/** Returns the state's description, or else its encoding. The text is empty if the model has neither ('lineage'). */
 function textOf<Operation, Result, State>(state: State, model: Model<Operation, Result, State>): string {
   return model.describeState?.(state) ?? (model.encode === 'lineage' ? '' : model.encode(state))
 }

@@ -11,6 +11,7 @@ import { checkpointLost, type SegmentFile, type SegmentHead } from './format.ts'
 // - `start`: the position of the segment's first record.
 // - `index`: the last log index when the segment began, or `checkpointLost` if the head was unreadable.
 // - `length`: the size of the head itself.
+// - `seed`: the value with which the checksums of the segment's records begin.
 
 const segmentFilePattern = /^journal-\d{10}$/
 /** A new file has this name until it is complete and synced. */

@@ -1,7 +1,8 @@
 // A liveness check considers only fair runs. An event is _due_ if a fair run cannot postpone it forever.
 //
 // A _component_ is the ID of one node's state, and an _envelope_ is the ID of a message. A _local event_ is any event
-// at a node other than a delivery, such as a timeout. A _transition_ is one possible result of an event.
+// at a node other than the delivery of an envelope, such as a timeout. A _transition_ is one possible result of an
+// event.
 
 import { eventId, eventKind } from './event-ids.ts'
 import type { EnvironmentOf, Participant } from './system.ts'
@@ -49,7 +50,7 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
 ): number[] {
   const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number: localEvent, counter }) => {
     const { type } = transitions.localEvent(localEvent).event
-    // An input is due until the run has had as many as its `counter` allows.
+    // Each input may happen once in a run, so it is due only until some node has had it.
     if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
     return type === 'sync' || type === 'restart'
   })

@@ -62,7 +62,7 @@ export class SetNetwork implements Network {
     state[word] = (state[word] ?? 0) & ~(1 << (envelope & 31))
   }
 
-  /** Loses all messages between two nodes. `pair` is the index of that combination of sender and recipient. */
+  /** Loses all messages from one sender to one recipient. `pair` is the index of that combination. */
   losePair(state: Int32Array, pair: number): void {
     const start = this.layout.bitsStart
     // A bit set of all the pair's envelopes.

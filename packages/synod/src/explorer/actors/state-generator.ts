@@ -37,7 +37,8 @@ export interface GeneratorParts<P extends Participant, Env extends EnvironmentOf
  * - An _envelope_ is the ID of a message.
  *
  * The _bounds_ are the user's limits on the search, and the _budget_ counts the events that they limit, such as
- * crashes. A _local event_ involves no message, such as a timeout. A _transition_ is an event's effect on its node.
+ * crashes. A _local event_ is any event at a node other than the delivery of an envelope, such as a timeout. A
+ * _transition_ is an event's effect on its node.
  *
  * Every successor is built in the same steps. For example, to deliver an envelope to node 1:
  *

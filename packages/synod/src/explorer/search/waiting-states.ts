@@ -7,9 +7,9 @@ import { bitsOf, type Space } from '../space.ts'
 import type { Graph } from './components.ts'
 import { Pending } from './pending.ts'
 
-// The graph on which the model checker tests `eventually` properties. Such a property says that every fair run reaches
-// a state in which it holds. A run is fair if it does not postpone a _due_ event forever, such as the delivery of a
-// message. The main search keeps no transitions, so this graph is built afterward.
+// The graph on which the model checker tests `eventually` properties. Such a property says that from every reachable
+// state, each fair run reaches a state in which it holds. A run is fair if it does not postpone a _due_ event forever,
+// such as the delivery of a message. The main search keeps no transitions, so this graph is built afterward.
 
 /**
  * The graph of the states that are still waiting for some `eventually` property to hold. A state is its index in the

@@ -10,7 +10,8 @@ import { framed, messagePrefixLength, noBytes, type Stream } from './stream.ts'
 //
 // Each `Stream` holds its own window (`sendWindow`) and queue. `queued` is the first message in that queue, and
 // `queuedOffset` is how much of it has been written. `lastFlags` is END_STREAM if nothing will follow the queue.
-// `stream.sent()` tells the call that bytes were written: a unary call once, and a streaming call after every frame.
+// `stream.sent()` tells the call that bytes were written. A streaming call is told after every frame, and any other
+// whenever nothing is left in its queue.
 
 /**
  * The quota of queued bytes that one connection may write in one tick of the event loop. Without it, a peer that reads
@@ -128,10 +129,10 @@ export class Sender {
 
   /** Adds bytes to the counts of queued bytes, or removes them if `bytes` is negative. */
   private countQueued(stream: Stream, bytes: number): void {
-    // `pacedBy` says what else keeps this response from piling up:
+    // `pacedBy` says which limit applies to this response:
     // - 'budget': it has reserved its size in the server's memory budget, so it must not count toward a second limit.
     // - 'writer': it is written in parts, and its writer waits while too much is unsent.
-    // - undefined: nothing does.
+    // - undefined: neither. A unary response then counts in `unaryResponseBytes`, which delays further requests.
     if (stream.pacedBy === 'budget') return
     this.queuedBytes += bytes
     this.serverTotals.queuedBytes += bytes

@@ -49,7 +49,8 @@ export class PageWriter implements PageRequestOwner {
     body: Uint8Array,
     code: number = Code.ok,
   ): void {
-    // Charge the body to the server's memory budget, which may abort the call instead.
+    // If the handler has asked for a reservation in the server's memory budget, charge the body to it. The budget may
+    // abort the call instead.
     const wasAborted = !this.backlog.holdResponse(call, body.length)
     if (wasAborted) return
 

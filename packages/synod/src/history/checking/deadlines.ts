@@ -8,8 +8,9 @@ const inBounds = 'the index must be within bounds'
  * A linearizability search builds an order of the calls, by _placing_ one after the other. An _unknown_ call has no
  * known outcome, so the search may also leave it out. This class tracks which unknown calls can still be placed.
  *
- * A call that timed out can always be placed. But `explain`, which looks for the causes of a violation, also turns
- * completed calls into unknown ones. Such a call can take effect only before its return, which is its _deadline_.
+ * A call that timed out can take effect at any time after its invocation. But `explain`, which looks for the causes of
+ * a violation, also turns completed calls into unknown ones. Such a call can take effect only before its return, which
+ * is its _deadline_.
  *
  * Times are _ranks_: positions in the order of all invocations and returns. For example, an unknown write has the
  * deadline 5. Placing a read that was invoked at rank 7 _passes_ that deadline. The write has then _expired_, and

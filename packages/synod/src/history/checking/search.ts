@@ -73,9 +73,9 @@ export class Search<Operation, Result, State> {
   private readonly placedCompleted: CallSet
   private readonly placedUnknown: CallSet
   /**
-   * Undefined in a normal check. After a violation, `explain` finds out which calls matter, by repeating the search with
-   * some completed calls made optional. Such a call becomes an unknown one with a _deadline_: it must take effect before
-   * its return, or not at all. It has _expired_ once a call that was invoked after that return is placed.
+   * Undefined in a normal check. After a violation, `explain` finds out which calls matter, by repeating the search
+   * with some completed calls made optional. Such a call becomes an unknown one with a _deadline_: it must take effect
+   * before its return, or not at all. It has _expired_ once a call that was invoked after that return is placed.
    */
   private readonly deadlines: Deadlines | undefined
   /** A random number for each completed call. */

@@ -100,7 +100,8 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
       crashes,
       // The timer that makes a node send its votes again never fires.
       timeouts: { repeat: 0 },
-      // The search stops at a node beyond the highest round. `withinText` names that bound in the report.
+      // The search skips any step that takes a node beyond the highest round. `withinText` names that bound in the
+      // report.
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
@@ -127,7 +128,8 @@ function findLateOrWrongDecision(
 }
 
 /**
- * The model for `synod explore`. Each bound is a flag. The numbers after its text are its default, minimum and maximum.
+ * The model for `synod explore`. Each bound is a command-line flag. The numbers after its help text are its default,
+ * minimum and maximum.
  */
 export const explorableBenOr: Explorable = describeModel({
   name: 'ben-or',

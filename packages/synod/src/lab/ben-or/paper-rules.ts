@@ -6,8 +6,8 @@ const bits: readonly Bit[] = [0, 1]
  * The thresholds of Ben-Or's randomized consensus, for the simulator's checks. They are written as the paper's
  * inequalities, so that they share no code with the protocol.
  *
- * A round consists of _exchanges_, in each of which every node votes for 0, 1 or '?' (neither). They are the `report`,
- * the `proposal` and, in one variant, the `confirmation`. A node that can then adopt no bit tosses a coin.
+ * A round consists of _exchanges_ of votes: the `report`, the `proposal` and, in one variant, the `confirmation`. A
+ * report is 0 or 1, and the other votes may also be '?' (neither). A node that can then adopt no bit tosses a coin.
  *
  * There are n nodes, of which f may be faulty:
  *

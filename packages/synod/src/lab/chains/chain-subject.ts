@@ -99,7 +99,7 @@ function subjectFor<
   invariants: readonly Invariant<ParticipantNode<State>>[] = [],
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
   // `pace` is the time scale of the faults, and `blocksAtPace` is its length in block intervals. `clockDifference` is a
-  // fraction of a block interval. `farOffMax` is the number of nodes whose clocks may briefly be wrong by hours.
+  // fraction of a block interval. `farOffMax` returns how many nodes' clocks may briefly be wrong by minutes or hours.
   const { blocksAtPace = 3, clockDifference = 0.01, farOffMax = (nodes) => Math.floor(nodes / 2) } = description
   const pace = blocksAtPace * options.blockInterval
   const signatures = new VirtualSignatures()

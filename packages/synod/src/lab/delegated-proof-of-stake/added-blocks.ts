@@ -31,7 +31,6 @@ export function trackNewBlocks(): (node: Node) => readonly Entry[] {
     const firstUnseenIndex = applied.findLastIndex((block) => seen.has(block.id)) + 1
     const candidateIds = new Set([...applied.slice(firstUnseenIndex).map((block) => block.id), ...open])
     const unseenIds = [...candidateIds].filter((blockId) => !seen.has(blockId))
-    // An ID without an entry in the tree is skipped.
     const entries = unseenIds.flatMap((blockId) => tree.entries[blockId] ?? [])
 
     for (const { block } of entries) seen.add(block.id)
