@@ -21,8 +21,9 @@ export function updateHead(node: Validator): void {
 function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
   for (;;) {
-    // `bestHead` is the fork choice: it returns the head of the branch whose votes have the most stake. An operator can
-    // supply a finalized checkpoint whose block has not arrived. Until it does, stay at the last decided block.
+    // `bestHead` is the fork choice: it returns the head of the heaviest branch from the latest justified checkpoint.
+    // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, stay at the last
+    // decided block.
     const best = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
     if (best === chain.head) return
 

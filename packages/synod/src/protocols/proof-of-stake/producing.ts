@@ -7,8 +7,8 @@ import type { Vote } from './vote.ts'
 import { votesFrom } from './received-votes.ts'
 
 // Time is divided into slots, and each slot has one leader that may produce a block. A fixed number of slots form an
-// epoch, whose first block is its checkpoint. Validators vote for a checkpoint (the vote's `target`) once per epoch,
-// and blocks carry those votes.
+// epoch. Its checkpoint is the block in its first slot or, if that slot is empty, the last block before it. Validators
+// vote for a checkpoint (the vote's `target`) once per epoch, and blocks carry those votes.
 
 /**
  * Produces the block for the current time slot if this validator is the slot's leader, unless it already did so before

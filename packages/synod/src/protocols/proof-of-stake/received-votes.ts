@@ -64,8 +64,8 @@ export function recordVote({ state, options }: Validator, received: Vote): boole
   const recent = votesFrom(votes.toSpliced(position, 0, received), oldestEpoch)
   state.votes[validator] = recent
 
-  // A vote also names the newest block that its validator has seen (`head`). When the node chooses between forks, it
-  // counts only each validator's latest such block.
+  // A vote also names the last block of the chain that its validator follows (`head`). When the node chooses between
+  // forks, it counts only the head in each validator's latest vote.
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })
   return true
 }

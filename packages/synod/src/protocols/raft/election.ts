@@ -147,8 +147,8 @@ export function onElectionTimeout(raft: RaftContext): void {
   // A member that may not campaign only forgets the silent leader. That is the case if it is ineligible to lead, for
   // example because its disk is full.
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
-  // `mustNotCampaign` holds while the member is under repair, or waits for a recovery election. `mayCampaign` asks a
-  // different question: whether the membership makes it a voter.
+  // `mustNotCampaign` holds while the member waits for a recovery election, or is under repair and may not start one.
+  // `mayCampaign` asks a different question: whether it is a voter, or its removal is not committed yet.
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
 
   // A recovery election always begins with a pre-vote, even if the option is off.

@@ -368,11 +368,11 @@ export const durableQuorum: Invariant<RaftNode> = {
       // Normally the entry needs a quorum of the membership from before this event.
       if (isOnQuorum(before, index)) return undefined
 
-      // But the membership may change in the middle of an event. For example, one acknowledgement can do all this:
+      // But the membership may change in the middle of an event. For example, all this can happen in one:
       //
-      // 1. It commits entry 1, a joint membership (`before`), which needs a quorum of that membership.
+      // 1. An acknowledgement commits entry 1, a joint membership (`before`), which needs a quorum of that membership.
       // 2. The leader therefore appends the final membership (`after`), which takes effect at once.
-      // 3. Entry 2 (`index`) is already on a quorum of the final membership, so it is committed too.
+      // 3. Another acknowledgement commits entry 2 (`index`), which now needs only a quorum of the final membership.
       if (isOnQuorum(before, before.index) && isOnQuorum(after, index)) return undefined
       return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(before.membership)}`
     }

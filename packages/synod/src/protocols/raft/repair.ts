@@ -109,8 +109,8 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // The report lists the latest committed membership and all later ones. It is also a promise: if d is in none of them,
-  // the asker does not wait for d's report, and relies on us never to vote for d.
+  // The report lists the latest committed membership and all later ones. It is also a promise: if a former member d is
+  // in none of them, the asker does not wait for d's report, and relies on us never to vote for d.
   //
   // To keep that promise after a restart, our journal must say that d's removal is committed. We write that record only
   // if it is missing, so that a member with a full disk can usually still respond.

@@ -7,8 +7,8 @@ import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 
 // Members detect diverged data by comparing _digests_, which are checksums of their states. A member asks for a
-// comparison with a `compare` _note_, a log entry that Synod itself writes. Each member responds by reporting
-// the digest of its state at that index.
+// comparison with a `compare` _note_, a message to its peers that travels in a log entry. Each member responds by
+// reporting the digest of its state at that entry's index.
 
 interface RequestsParts {
   readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'submit'>

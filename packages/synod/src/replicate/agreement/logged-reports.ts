@@ -12,8 +12,8 @@ import { membersWithout } from '../upgrade/features.ts'
 import type { Report } from './tally.ts'
 
 /**
- * How many `ContentNote`s are kept of each member (see the class below). The replicated state keeps a member's last two
- * digests, and each may have a note. A member that restarts may send both notes again, which makes four.
+ * How many `ContentNote`s are kept of each member (see the class below). The replicated state keeps the digests for the
+ * two newest indexes, and each may have a note. A member that restarts may send both its notes again, which makes four.
  */
 const notesPerMember = 4
 
@@ -27,7 +27,7 @@ const notesPerMember = 4
  *
  * In a fully upgraded cluster, a member writes all of them in one `Digest`, with `content` and `extra` in its
  * `details`. Until then, the digest has only `sum`, and the member writes the other two in a separate `ContentNote`.
- * A _note_ is a message that travels through the log, but does not change the replicated state.
+ * That _note_ is a message that travels through the log, but does not change the replicated state.
  */
 export class LoggedReports {
   private readonly member: Pick<LocalMember, 'status' | 'peersRespondTo'>

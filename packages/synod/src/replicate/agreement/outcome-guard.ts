@@ -70,7 +70,7 @@ const verdictTimeout: Milliseconds = 5000
  *
  * For example, the members a, b and c run command 7, which throws only on c. c votes "rejected", and a and b respond
  * with "applied". The verdict is "applied", so c is overruled. It stores the number 7 in `file.overruled`, and halts.
- * After a restart, it follows the verdict and clears that mark.
+ * After a restart, it clears that mark and runs the command again. If the command still throws, c halts again.
  *
  * The state machine calls `outcomeOf` for each command. A `command` in this file is always a number: the command's
  * position in the order of application. An `index` is the position of a log entry, which may hold several commands.

@@ -3,8 +3,8 @@
  *
  * 1. `open` begins a snapshot that has every command that was committed before the call.
  * 2. The caller's `WriteBackup` function writes that snapshot.
- * 3. `approve` waits until the members have compared their states, which would reveal a wrong one. Only then does the
- *    new backup replace the file.
+ * 3. `approve` waits up to `comparisonWaitMs` for the members to compare their states, which would reveal a wrong one.
+ *    Only after that wait does the new backup replace the file.
  *
  * @module
  */

@@ -64,8 +64,8 @@ function isClientMessage(head: Head): boolean {
 /**
  * A client numbers its commands, so that one that it repeats is applied only once. `sequence` is this command's number,
  * and `lowest` that of the oldest command for which the client still waits. They must be less than `sequenceWindow`
- * apart. `key` is an idempotency key, and `since` is how many commands the client knew to be applied when it first sent
- * this one.
+ * apart. `key` is an idempotency key. `since` promises that this command is not among the cluster's first `since`
+ * commands.
  */
 function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
   if (timeLeft !== undefined && !isCount(timeLeft)) return false

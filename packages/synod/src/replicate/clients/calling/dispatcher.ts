@@ -220,8 +220,8 @@ export class Dispatcher implements Transport {
     }
 
     // Members forget a client after a while, and then cannot recognize its repeated commands. So a request promises
-    // that no attempt was applied among the cluster's first `since` commands. A member that has forgotten any client
-    // after that point refuses the request, instead of perhaps applying it twice.
+    // that no attempt was applied among the cluster's first `since` commands. If the members may have forgotten a later
+    // command of this client, they refuse the request, instead of perhaps applying it twice.
     //
     // While no attempt is in doubt, the promise holds for the member's latest count of commands, `link.commands`. Once
     // an attempt is in doubt, `since` must stay as it is.

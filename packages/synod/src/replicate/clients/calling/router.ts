@@ -241,8 +241,9 @@ export class Router {
   }
 
   /**
-   * Opens a link. It calls `welcomed` after its handshake, `changed` for each later status, and finally `ended`. Before
-   * that, it calls `fellSilent` if the member sends nothing for `silenceMs` while calls are in flight.
+   * Opens a link. It calls `welcomed` after its handshake, `changed` for each later status or when it accepts more
+   * output, and finally `ended`. Before that, it calls `fellSilent` if calls are in flight and the member sends nothing
+   * for too long, which is at least `silenceMs`.
    */
   private dial(address: string, target: Target): void {
     target.attempts++

@@ -23,7 +23,7 @@ interface ServedCallsParts {
   readonly refuseConnection: (reason: string) => void
 }
 
-/** The bytes that a waiting stream reserves for its next item, whose real size is known only once it is encoded. */
+/** What a stream reserves for its next item when its wait ends. The real length is known only once that is encoded. */
 const expectedItemSize = 64 * 1024
 
 /**

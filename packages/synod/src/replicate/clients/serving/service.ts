@@ -67,8 +67,8 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
     status: statusReader(replica),
     command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
       // A client may send the same command through several members. Its numbers let the cluster apply it only once:
-      // `sequence` numbers the command, `lowest` is the oldest that it still waits for, and `since` is the cluster's
-      // count of commands when it first sent this one. `key` is the idempotency key, if there is one.
+      // `sequence` numbers the command, `lowest` is the oldest that it still waits for, and this command is not among
+      // the cluster's first `since` commands. `key` is the idempotency key, if there is one.
       const client = { id: clientId, sequence, lowest, since }
       const options = { key, client, remote: caller } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)

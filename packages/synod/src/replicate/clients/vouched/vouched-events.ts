@@ -101,7 +101,7 @@ export class VouchedEvents {
 
   private askOne(link: Link): void {
     const after = this.position
-    // The random nonce keeps a faulty member from guessing the question, and collecting answers to it in advance.
+    // The random nonce makes the question unique, so that a faulty member cannot replay an old answer.
     const question = questionOf('events', writeEventsQuestion(newNonce(), after))
 
     // On a closed link, the question fails before `panel.ask` returns. It must then not be recorded as in flight.
