@@ -70,9 +70,9 @@ import * as maintenance from './maintenance/maintenance-service.ts'
 //   waitsForClients  the call waits for other clients, so its duration is not counted as latency
 //   result           picks the call's result for the audit log, from field 2 of the response
 //   skipsAudit       the call is left out of the audit log
-//   carries          the stream's 'watches' or 'renewals' are logged individually, instead of the stream as a whole
+//   carries          the stream has 'watches', which are logged one by one, or 'renewals', audited only if denied
 //   isLogin          the request itself names the user
-//   reportsRepair    the call is served even while the member repairs its data
+//   reportsRepair    a member that repairs its data serves the call to anybody, unless users were ever configured
 //   console          the lowest `--console` mode in which the web console may make the call
 
 /** The service in a gRPC path: 'etcdserverpb.KV' for '/etcdserverpb.KV/Put'. */

@@ -22,8 +22,8 @@ import { publicKey, signerText, type SigningSettings } from '../config/signers.t
 // For example, members a and b form a cluster, and later swap their addresses. The settings may now list b's key under
 // the ID that really belongs to a. So a member that has moved uses those IDs only to find its own key.
 //
-// The cluster's ID is derived from its initial members too. So `hasSameMembers` detects a difference by comparing the
-// real cluster ID with the one that the settings give, `settings.cluster.text`.
+// The first half of a cluster's ID is derived from its initial members alone, even after a restore. So `hasSameMembers`
+// detects a difference by comparing that half of the real ID and of the one in the settings, `settings.cluster.text`.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
@@ -69,7 +69,6 @@ export function wrongKey(
   const contact = contacts[identity.self]
   if (configuredKey === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
 
-  // Compare the two public keys in their text form.
   const keyInMembership = signerIn(contact)
   if (keyInMembership === signerText(configuredKey)) return undefined
 

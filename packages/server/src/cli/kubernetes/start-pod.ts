@@ -27,10 +27,8 @@ export async function startPod(options: PodOptions): Promise<number> {
   // Validate the settings now, for a member without peers. `prepareMember` may add this pod to the cluster, which must
   // not happen if the member then cannot start.
   const { directory } = resolveConfig(pod.startOptions([]))
-  // This throws if the directory has another program's data.
   refuseForeignData(directory, options)
 
-  // The log has Synod's own format, and does not imitate etcd's.
   const asEtcd = false
   const log = openProcessLog(options, directory, asEtcd)
 

@@ -87,8 +87,9 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   // With an empty environment, `ServiceManager` finds no systemd, and does nothing.
   const systemd = new ServiceManager(process.connected ? {} : process.env, log)
 
-  // The signal handlers are installed before the member exists, so `serverOnceStarted` is set only in step 2. SIGHUP
-  // either reloads the member's files, or is one of the `stopSignals`. Until the member serves, those exit at once.
+  // The signal handlers are installed before the member exists: `serverOnceStarted` is set only in step 2. SIGHUP
+  // either reloads the member's files, or is one of the `stopSignals`. Until the member serves, a stop signal ends the
+  // process at once.
   let serverOnceStarted: RunningServer | undefined
   const stopSignals = setUpSighup(config, systemd, () => reload(serverOnceStarted, log))
   const removeStartupHandlers = exitAtOnceOn(stopSignals)

@@ -29,7 +29,6 @@ export function proposeChange(etcd: Parts, call: Unary, change: UsersChange): vo
       else write.failed(failure)
     })
 
-  // The other two callbacks go straight to `write`.
   const context: StoreContext = {
     applied,
     readable: () => write.readable(),

@@ -8,7 +8,7 @@ export const measuredPairsMax = 1000
 /** Counting keys at an old revision means reading all later changes, so it is not done if there are more than this. */
 const laterChangesMax = 16 * measuredPairsMax
 
-/** The most that a pair adds to its key and value when encoded: revisions, version, lease and protobuf's framing. */
+/** An allowance for what an encoded pair adds to its key and value: revisions, version, lease and framing. */
 const bytesPerPair = 48
 
 /** The approximate encoded size of these pairs. */

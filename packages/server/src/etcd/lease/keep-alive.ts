@@ -143,8 +143,9 @@ export class KeepAlive implements StreamHandler, StoreContext {
     const { etcd, round } = this
     let missing = ttls.filter((seconds) => seconds === undefined).length
 
-    // `askForTime` sends one query, and returns the function that cancels it. Its callback runs later, with the
-    // leader's response, or with undefined after a timeout. The last callback finishes the round.
+    // `askForTime` keeps asking about one lease, and returns the function that stops it. It calls back once: with the
+    // seconds, with `lostLease`, or with undefined after a timeout. If the lease is already gone, it does so before it
+    // returns. The last callback finishes the round.
     this.queryCancelers = round.flatMap((id, index) => {
       if (ttls[index] !== undefined) return []
       return askForTime(etcd, 'leaseRenew', id, (seconds) => {

@@ -1,7 +1,7 @@
 import type { LocalMember } from '../local-member.ts'
 import type { QuotaUsage } from './quota-usage.ts'
 
-/** The store keeps its revisions in pages of up to 1,024. A step frees only a few, because it blocks all requests. */
+/** A page of the store's log holds up to 1,024 changes. A step frees only a few, because it blocks all requests. */
 const pagesPerStep = 2
 
 /**

@@ -12,7 +12,7 @@ import type { Trial } from './trial.ts'
 // Other workloads write the keys under `kv/`, and list their acknowledged writes in `trial.writes`. `settleMs` is the
 // time that a failover may take, and `think` pauses for a random time. A check fails by throwing a `violation`.
 // `trial.markInForce` asserts nothing. It records that the run has reached a situation in which a bug would violate
-// that guarantee.
+// the guarantee that it is given.
 
 const watchMethod = '/etcdserverpb.Watch/Watch'
 /** Opens a watch on all keys under `kv/`. In ASCII, `0` comes right after `/`. */
