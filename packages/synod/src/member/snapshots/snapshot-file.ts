@@ -140,8 +140,8 @@ class Parser {
     //     | unparsed | missing | remainder of `bytes` |
     //     |  copied to joined  | parsed in place      |
     //
-    // The piece's length, which is the first field in `unparsed`, says how much is missing. If that length has not
-    // arrived yet, the whole block is copied.
+    // A piece's length, which is the first field in `unparsed`, says how much is missing. If the block ended in the
+    // file's head, or before the piece's length and checksum were complete, all of `bytes` is copied.
     const isLengthKnown = this.snapshot !== undefined && unparsed.length >= pieceHeadLength
     const missing = isLengthKnown
       ? pieceHeadLength + viewOf(unparsed).getUint32(0, true) - unparsed.length

@@ -117,8 +117,9 @@ export class SnapshotTaker {
    * Returns by how many bytes the journal may grow before a snapshot is due. The log stays in memory, and is replayed
    * at startup, until a snapshot covers it. So a small state, which is cheap to save, is saved sooner than a large one.
    *
-   * `intervalBytes` is a fraction of the state's size. By default, it is kept between 16 MiB and 256 MiB. A machine
-   * with files of its own copies nothing for a snapshot, so it always gets the lower bound.
+   * `intervalBytes` is a fraction of the state's size, or Infinity if that size is unknown. By default, the result is
+   * kept between 16 MiB and 256 MiB. A machine with files of its own copies nothing for a snapshot, so it always gets
+   * the lower bound.
    */
   private bytesMax(now: Milliseconds): number {
     const { bytes } = this.core.options.snapshots

@@ -71,7 +71,7 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
   if (agreement === undefined) return undefined
   if (!isAcknowledged(agreement, next.height, schedule)) return { ...agreement, schedule, electedAt, term, next }
 
-  // Hand over. Each block that is not proposed yet has a list of the producers that have confirmed it. Of those, only
+  // Hand over. `confirmations` lists the producers that have confirmed blocks that are not proposed yet. Of those, only
   // the ones that keep their seats still count.
   const confirmations = agreement.confirmations.map((confirmers) =>
     confirmers.filter((id) => next.schedule.includes(id)),

@@ -21,7 +21,7 @@ export interface Chosen {
  * operators choose.
  *
  * Blocks do not show which rules they follow, so a new node would assume the safe rules from slot 0. To prevent that,
- * the nodes of such a chain send this message in each turn.
+ * the nodes of such a chain send this message in each slot.
  */
 export interface Rules {
   readonly type: 'rules'

@@ -46,7 +46,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    // A heartbeat carries a number, its stamp. It is stale if a later one from the same sender has already arrived.
+    // Each heartbeat is numbered by its stamp. It is stale if it is a duplicate, or if a later one has overtaken it.
     const isStale = this.recordStamp(message, from) === 'stale'
     if (isStale || this.suspects(from)) return
 

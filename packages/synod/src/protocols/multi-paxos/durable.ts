@@ -9,7 +9,7 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // A running member applies each record that it writes with `fold`. At startup, the host passes each readable record to
 // `restore`, and calls `loseRecords` for each unreadable part of the journal. `connectLogToSnapshot` comes last.
 //
-// - The log has one _slot_ for each command. The slots up to `state.compacted` have been dropped from it.
+// - A _slot_ is a position in the log. The slots up to `state.compacted` have been dropped from it.
 // - `state.memberships` lists the memberships that still matter, oldest first, each with its slot (`index`).
 // - Every record carries the promised ballot and the last decided slot. A `hard` record carries nothing else.
 // - `state.claimed` is the last decided slot according to the records. `state.decided` is how far the running member

@@ -129,8 +129,9 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // be a voter.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // A candidate may campaign at most `roundStepMax` rounds above a round that a quorum has on disk. That lets a member
-  // under repair work out from a quorum's rounds how high its forgotten promise can have been.
+  // A member supports a round only if it is at most `roundStepMax` above the promise on its disk, and a candidate goes
+  // at most as far beyond the supported round. That lets a member under repair work out from a quorum's rounds how high
+  // its forgotten promise can have been.
   //
   // So if this member has promised round 5, and is asked to support round 2,000, it first records a promise for round
   // 1,999. A recovery election is exempt: its candidate hears from every voter, so a forgotten promise cannot hide a
@@ -157,8 +158,8 @@ function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId,
 }
 
 /**
- * Whether a campaign in `nextRound` would be more than `roundStepMax` above `supported`, a round that a quorum has.
- * `onCanvass` explains why such a step is not allowed.
+ * Whether a campaign in `nextRound` would be more than `roundStepMax` above `supported`, a round that a quorum has
+ * supported or promised. `onCanvass` explains why such a step is not allowed.
  */
 function isTooFarBeyond(paxos: MultiPaxosContext, supported: Term): boolean {
   return nextRound(paxos) > supported + roundStepMax

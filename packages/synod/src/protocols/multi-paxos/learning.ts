@@ -22,7 +22,8 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 // - `state.stable`: on a quorum of the newest voters.
 //
 // `record` writes a record to the journal, and applies it to the state. Every record repeats the `hardState`, which is
-// the promise and the decided slot, and so brings `claimed` up to `decided`. A `hard` record does only that.
+// the promise and the decided slot. Except during a repair, that brings `claimed` up to `decided`. A `hard` record has
+// nothing else.
 //
 // `state.repair` is set while this member has lost journal records, and has not yet recovered them from its peers.
 

@@ -71,8 +71,8 @@ function hasRoomToPropose(paxos: MultiPaxosContext, membership: Membership): boo
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable: decidedByNewVoters, changedAt: lastProposedChange, activeMembership } = state
   return (
-    // From when a change is chosen until it takes effect, the active membership is not `settled`. It then lists both
-    // the old and the new voters, and is called joint.
+    // After a change of voters, the active membership is not `settled` until a quorum of the new voters has decided the
+    // old voters' last slot. Meanwhile it lists both the old and the new voters, and is called joint.
     activeMembership.settled &&
     !isJoint(activeMembership.membership) &&
     lastProposedChange <= decided &&

@@ -201,11 +201,11 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 /**
  * Sets `repair.round` if a quorum has reported and the other peers have stayed silent for several timeouts.
  *
- * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be at most 100
- * rounds ahead of what a quorum knows, and this member has already adopted the quorum's highest promise. Adding
- * `skippedRounds`, which is 1,000, therefore gives a round beyond every forgotten promise.
+ * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be at most 200
+ * rounds (twice `roundStepMax`) ahead of what a quorum has on disk, and this member has already adopted the quorum's
+ * highest promise. Adding `skippedRounds`, which is 1,000, therefore gives a round beyond every forgotten promise.
  *
- * For example, the quorum's highest promise is in round 7. No candidate was then beyond round 107, and `repair.round`
+ * For example, the quorum's highest promise is in round 7. No candidate was then beyond round 207, and `repair.round`
  * becomes 1,007.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {

@@ -160,8 +160,8 @@ export interface MultiPaxosState {
   /** The ballot round and first slot of the last large promise that was sent, to recognize a repeated request. */
   largePromise?: { readonly round: Term; readonly first: Index }
   /**
-   * The last ballot round in which this member has promised since it started. `promised` does not prove such a promise,
-   * because a repair may have copied that field from a peer.
+   * The last ballot round in which this member has granted a `prepare` since it started. `promised` does not prove such
+   * a promise, because a repair may have copied that field from a peer.
    */
   promisedRound?: Term
   /** After a start with lost records: each peer's report of what it has promised and accepted. */

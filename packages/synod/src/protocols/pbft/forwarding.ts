@@ -14,8 +14,8 @@ import type { Waiting } from './state.ts'
 // period of the replica's main timer):
 //
 // 1. Once `ageOfOrigin` exceeds a short delay, the backup forwards the request to the primary, if the link is not busy.
-// 2. Once `age` exceeds a grace period for slow networks, the request is _late_. If the primary has not been sent a
-//    copy yet, it now gets one even over a busy link.
+// 2. Once `age` reaches `ageMin` plus a grace period for slow networks, the request is _late_. If the primary has not
+//    been sent a copy yet, it now gets one even over a busy link.
 // 3. Once `ageAtPrimary` exceeds the grace period too, the request is _overdue_, and the view-change timer may start.
 //
 // The first two ages count from the request's arrival, or from the start of the view if that is later. They differ only

@@ -90,8 +90,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // Remember the first request number since the start, to tell this run's requests from those before a restart.
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
 
-  // A linearizable read waits for a request that this member has signed after the read began. So each read that has no
-  // such request yet can be served once this one is decided.
+  // A linearizable read need not wait for the peers' responses once a request is decided that this member has signed
+  // after the read began. This is such a request for each read that has none yet.
   for (const pending of state.reads) pending.request ??= command.sequence
 
   // The primary sends its own request later, together with the pre-prepare (§4.2). But while it is `changing` to a new
