@@ -46,7 +46,7 @@ export class LocalMember {
   readonly enter: MemberHost['enter']
   readonly now: MemberHost['now']
   private readonly member: MachineMember
-  /** Its `rules` say which features all members support, and therefore how an operation may be encoded. */
+  /** Its `rules` say which features the cluster has turned on, and therefore how an operation may be encoded. */
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
   /** The events through which the parts of a replica wake each other. */

@@ -50,8 +50,8 @@ export function hooksOf(
   // The member begins each log entry with the operation that this returns. The `inputs` operation gives the entry's
   // commands their time and random seed.
   const preface = (): { operation: Uint8Array; context: MachineContext } => {
-    // `rules` says which features all members support. A _lineage_ names the cluster's new history after it has lost
-    // part of the old one, as in a restore from a backup.
+    // `rules` says which features the cluster has turned on. A _lineage_ names the cluster's new history after it has
+    // lost part of the old one, as in a restore from a backup.
     const { rules } = inner.machine.state
     const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
 
@@ -78,7 +78,7 @@ export function hooksOf(
     isDiverged: () => state.isDoubted,
     defersSaving: () => !state.allows.saving,
 
-    // A graceful stop waits for the forwarded calls, and takes a snapshot unless one covers the last command.
+    // A graceful stop waits for the forwarded calls. It needs no final snapshot if one already covers the last command.
     hasRequests: hasForwardedCalls,
     lastCommandIndex: () => inner.machine.lastCommandIndex,
 

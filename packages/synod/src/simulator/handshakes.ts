@@ -109,8 +109,8 @@ export class Handshakes<Simulated extends SimulatedNode> {
     const { protocol } = member.codec
     const ownContact = node.contacts?.[node.id] ?? ''
     const contact = ownContact === '' ? emptyContact : ownContact
-    // How far the peer's journal had got when this node last heard from it. It is undefined when the simulator repeats
-    // a run that was saved (as a replay file) before hellos had this field.
+    // How far the peer's journal had got when this node last heard from it. It is undefined for a process without
+    // watermarks: a participant, or a member in a run that was saved (as a replay file) before hellos had this field.
     const lastSeen = member.lastSeen?.(peer.id)
     const hello = { cluster, from: node.id, to: peer.id, diskId, protocol, contact, lastSeen }
 

@@ -100,7 +100,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const addedNodes = addedNodesOf(errands)
 
   // 4. The special faults: a long partition, faults of the added nodes, and a period in which all disks are slow. A
-  // subject with `outages` may also get a final phase, in which a minority fails for good or all disks slow down.
+  // subject with `outages` may also get a final phase, in which a minority has lasting faults or all disks slow down.
   const faults = [
     ...randomFaults,
     ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),

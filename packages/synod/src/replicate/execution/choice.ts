@@ -82,7 +82,7 @@ export class ExecutionChoice {
    * upgrade to this release of Synod is finalized. Until then, there are two cases:
    *
    * - The cluster has run commands on every member before, as when one deployment brings both this release and the
-   *   option. It continues to do so, and the result is true.
+   *   option, and the upgrade is not held. It continues to do so, and the result is true.
    * - The cluster is new, or the operator holds the upgrade. Its commands may have been written for the leader alone,
    *   and be unfit to run on every member. The result is false, and `onLeader` makes them wait for the upgrade.
    */

@@ -62,7 +62,7 @@ export function sessionExpired(): Unknown {
   })
 }
 
-/** A request carries the command both as the caller gave it and as it was validated, so `bytes` counts both forms. */
+/** `bytes` is the size of the whole request. If validation has changed the command, that includes both of its forms. */
 export function tooLarge(bytes: number): Rejected {
   return new Rejected(
     `the command has ${bytes} bytes before and after its validation together, but the limit is ${largeCommandBytes}: ` +

@@ -72,7 +72,7 @@ export class OnLeader implements Execution {
     return command.text.length
   }
 
-  /** Whether the command has not left this member yet. If its caller gives up now, it will never be applied. */
+  /** Whether the command is waiting here, and no attempt of it can be applied: none was made, or all were refused. */
   isQueued(sent: SentCommand): boolean {
     return this.forwarder.isQueued(sent)
   }

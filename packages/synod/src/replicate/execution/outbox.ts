@@ -149,7 +149,8 @@ export class Outbox {
   private addToMessage(call: Call, now: number): boolean {
     const { out } = this
     const { command } = call
-    // The command as the caller gave it, before a schema filled in defaults or dropped fields. Both forms are sent.
+    // The command as the caller gave it, before a schema filled in defaults or dropped fields. If the two forms differ,
+    // both are sent.
     const { unvalidated } = call.sent
     const start = out.length
 
@@ -173,7 +174,6 @@ export class Outbox {
 
     call.attempts.push({ number, term })
     call.resendAt = now + pauseMs
-    // Forget why the previous attempt was refused, if it was.
     call.refusal = undefined
   }
 }

@@ -49,8 +49,8 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     ...consentFeaturesUpTo(consentedLevel),
 
     // The versions of the machine, how each stores its state, and their migrations. No real machine has the version
-    // `reservedVersion`. A raise of the cluster level is disguised as a switch to that version, so that early builds,
-    // which know nothing of levels, stop when it happens (see level-support.ts).
+    // `reservedVersion`. A raise of the cluster level is disguised as a switch to that version, so that the oldest
+    // builds, which know nothing of levels, stop when it happens (see level-support.ts).
     versionsFeature([...versions, reservedVersion]),
     ...kindFeatures(code.kinds),
     ...migrationFeatures(code),
@@ -62,7 +62,7 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     ...code.versions.map((version) => codePrefix(version) + String(code.sums[version])),
 
     // What the leader needs to know: how long this member keeps idempotency keys, which commands each version has, and
-    // whether commands run on the leader first.
+    // whether its machine has the option `execution: 'leader'`.
     retentionFeature(keyRetention),
     ...code.versions.map((version) => commandsFeature(code, version)),
     ...(handlersOf(code.machine)?.runsOnLeader === true ? [leaderExecutionFeature] : []),

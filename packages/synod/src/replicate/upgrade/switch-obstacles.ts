@@ -55,7 +55,7 @@ export class SwitchObstacles {
       .map(nameIn)
     if (members.length > 0) return notDeployed(version, members)
 
-    // All members have the version. The switch may still wait because the voters have different migrations, because
+    // No member blocks the switch. It may still have to wait because the voters have different migrations, because
     // their libraries are different dialects, or because the migration needs an upgrade of Synod itself.
     const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason = conditions.migrationMismatch ?? dialects ?? conditions.whyAwaitsSynodUpgrade(version)

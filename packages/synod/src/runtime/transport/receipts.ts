@@ -73,8 +73,8 @@ export class ReceiptTracker {
   }
 
   /**
-   * Called at the end of each tick. During the tick, an idle connection may send a _probe_, which measures the round
-   * trip. Its bytes are included here, so that they do not make the connection look busy in the next tick.
+   * Called at the end of each tick, after the connection has sent its _probes_ (empty frames that ask for a receipt).
+   * Their bytes are included here, so that they do not make the connection look busy in the next tick.
    */
   endTick(): void {
     this.sentAtLastTick = this.sent

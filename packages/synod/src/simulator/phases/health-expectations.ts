@@ -39,8 +39,8 @@ export class HealthExpectations {
   }
 
   /**
-   * Records the end of a member's write, and returns whether the member must now report no problem. A write is _prompt_
-   * if it is acknowledged within the longest supported round trip, which shows that there is a leader with a quorum.
+   * Records the end of a member's write, and returns whether it proves that the member has a leader with a quorum. A
+   * write is _prompt_ if it is acknowledged within the longest supported round trip.
    *
    * It takes two prompt writes in a row. A member judges its own health by periodically asking the leader for a read
    * index, and not by its writes. At the first write after an election, it may not have asked the new leader yet.

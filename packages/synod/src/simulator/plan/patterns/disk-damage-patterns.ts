@@ -28,8 +28,8 @@ export function voteLossSteps(generator: StepGenerator): Step[] {
   const holdTime = generator.time(2, 4)
 
   return [
-    // Only the frail member receives the candidate's request for votes. The others' messages are held for the whole
-    // time (`window`), and no `copies` get through.
+    // Only the frail member receives the candidate's request for votes. Its messages to the other members are held for
+    // the whole time (`window`), and no `copies` get through.
     {
       on: 'campaign',
       type: 'hold',
@@ -68,7 +68,6 @@ export const forgottenEntries: Pattern = (generator) => [
 
 /** The frail member is damaged at any moment, and the repair is disturbed. */
 export const duringRepair: Pattern = (generator) => {
-  // `stream` is the source of random numbers.
   const { stream } = generator
   const damageInElection = (): Step[] => [
     generator.election(),

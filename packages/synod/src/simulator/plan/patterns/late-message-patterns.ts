@@ -10,14 +10,14 @@ import type { Pattern } from './pattern.ts'
 // milliseconds, while the next step already begins.
 //
 // The step `hold` delays the messages that a `group` sends (`out`), receives (`in`) or both during the next `window`
-// milliseconds, until a `release` step. With `copies`, each message also arrives on time.
+// milliseconds, until the hold ends or a `release` step runs. With `copies`, each message also arrives on time.
 //
 // The generator draws the details at random:
 //
 // - `time(min, max)` is between these multiples of `pace`, which is about one election timeout.
 // - `brief()` is a time that is too short for a timeout.
 // - `restart(role, downTime)` crashes a member or cuts its power.
-// - `election()` is a fault that usually causes an election.
+// - `election()` is a fault or a leadership transfer that usually causes an election.
 // - `requests(role)` is a short burst of client requests to a member.
 
 /** Messages from or to the leader arrive after it has restarted or been replaced. By then, it often leads again. */

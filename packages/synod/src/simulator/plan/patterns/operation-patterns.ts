@@ -51,7 +51,7 @@ export const fullPipeline: Pattern = (generator) => {
   const target = pick<Role>(generator.stream, ['leader', 'follower'])
 
   return [
-    // Clients read from every member, while `target` gets 40 requests, one `every` few milliseconds.
+    // Clients read from every member, while `target` gets 40 requests at intervals of `every` milliseconds.
     { type: 'reads', for: generator.long() },
     { type: 'requests', target, count: 40, every: generator.time(0.005, 0.04) },
     { after: generator.time(0.2, 0.8), ...generator.fault(pick<Role>(generator.stream, [target, 'leader'])) },
@@ -90,7 +90,7 @@ export const leaderInMinority: Pattern = (generator) => [
 /** Successive leaders each get their entries to one follower at most, so the logs diverge (Raft's Figure 8). */
 export const divergingLogs: Pattern = (generator) => {
   // Drop the leader's outgoing messages, in half of the cases except those to one follower. The leader then appends
-  // entries that no majority gets, and crashes. Once a successor is elected, `heal` ends the partition.
+  // entries that reach at most that follower, and crashes. Once a successor is elected, `heal` ends the partition.
   const isolateAndCrashLeader = (): Step[] => [
     generator.partition({
       group: ['leader'],
