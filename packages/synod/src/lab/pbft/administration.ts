@@ -35,7 +35,8 @@ export const pbftAdministration: Administration = {
  * Draws the addition or removal of a member. `allNodes` lists all nodes so far, of which `addedCount` were added after
  * the start. A newly added node is appended to it.
  *
- * In the result, the first of `nodes` that is up gets the request, and `newcomers` are the machines to start for it.
+ * In the result, `newcomers` are the machines to start for the change. The simulator picks one of `nodes` for the
+ * request, but `ConsentRun` ignores that choice and asks the voters.
  */
 function drawChange(stream: RandomState, at: number, allNodes: NodeId[], addedCount: number): AdminOperation {
   const oneIn = (n: number): boolean => choose(stream, n) === 0

@@ -11,9 +11,9 @@ export { proofOfStakeSubject } from './proof-of-stake-subject.ts'
 export type { ProofOfStakeSettings } from './settings.ts'
 
 /**
- * The settings in a user's plan are validated against samples: each must have its sample's type, and must be positive
- * if its sample is. The protocol's defaults serve as samples, with one exception. `maturity`, the number of blocks
- * before a reward can be spent, is 100 by default but may be 0, so its sample must be 0.
+ * The settings in a user's plan are validated against samples: each must have its sample's type, and most must be
+ * positive if their sample is. The protocol's defaults serve as samples, with one exception. `maturity`, the number of
+ * blocks before a reward can be spent, is 100 by default but may be 0, so its sample is 0.
  */
 const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 

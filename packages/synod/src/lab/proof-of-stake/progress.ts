@@ -10,7 +10,8 @@ import { headOf } from './situations.ts'
 // Which validators must make progress after the faults of a simulated run, and when that has become impossible.
 //
 // In a node's state, `decided` lists the final blocks. Its _head_ is the newest block of its chain, with the stakes and
-// checkpoints after that block. While nothing is finalized, absent validators lose stake in each epoch: it "leaks".
+// checkpoints after that block. Once nothing has been finalized for more than four epochs, absent validators lose stake
+// in each epoch: it "leaks".
 
 /** Whether two nodes have decided different blocks. No rule can bring them together again. */
 export function haveSplit(states: readonly ProofOfStakeState[]): boolean {

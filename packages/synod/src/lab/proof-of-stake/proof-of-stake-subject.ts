@@ -80,7 +80,7 @@ export const proofOfStakeSubject: StakeSubject = {
   play(plan, stage) {
     const settings = plan.settings as Json
     const options = optionsOf(settings, plan.nodes)
-    // In a "leap", some nodes' clocks jump hours ahead together, and soon return.
+    // In a "leap", some nodes' clocks jump far ahead together, and soon return.
     const clockError = (id: NodeId): Milliseconds => leapOf(id, plan, options, stage.now())
     const run = validatorSubject({ addChecks: ruleChecks(options, stage), clockError }).play(plan, stage)
     const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => run.node(id)?.state ?? [])

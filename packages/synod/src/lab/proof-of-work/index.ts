@@ -10,8 +10,8 @@ export { selfishRound } from './selfish-miner.ts'
 export { withheldBlocks, type SelfishState } from './selfish-strategy.ts'
 export { timewarp } from './timewarp.ts'
 
-// The settings that a user gives for a simulated run are validated against this sample, which has every setting. Only
-// its names and types matter, and not its values.
+// The settings that a user gives for a simulated run are validated against this sample, which has every setting. Each
+// must have its sample's type, and most must be positive if their sample is. No run uses these values.
 const sampleSettings = {
   ...sharedSettingSamples,
   proofOfWork: { ...defaultProofOfWorkOptions, maturity: 0 },

@@ -9,7 +9,7 @@ import { CoreSelection, type MemberKnowledge } from './core-selection.ts'
 import { Probes, type Submit } from './probes.ts'
 
 /**
- * What the check needs from its run. `MemberKnowledge` adds the Byzantine members (`liars`), and the run's `plan`,
+ * What the check needs from its run. `MemberKnowledge` includes the Byzantine members (`liars`), and the run's `plan`,
  * whose `errands` are its admin operations, such as membership changes.
  */
 interface Parts extends MemberKnowledge {
@@ -131,7 +131,7 @@ export class StoreLiveness<Message, Durable> {
   service(): Service | undefined {
     const { world } = this
     const { isByzantine, quorum } = this.parts.faultModel
-    // A member `takesPart` if it can count toward a quorum: it is running, and has lost no data.
+    // A member `takesPart` if it can count toward a quorum: it is running, and has no unrepaired loss of data.
     const isHealthy = (id: NodeId): boolean =>
       world.isUp(id) && this.coreSelection.takesPart(id) && !this.parts.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])

@@ -91,7 +91,8 @@ function read(engine: ModeledEngine, id: ReadId): void {
  * starts a read of its own, which `read` above covers.
  */
 function readAtFollower({ status, env }: ModeledEngine): void {
-  // Like a real follower, it asks only if it knows a leader, and is not fetching lost records (`repairing`).
+  // A real follower needs to know a leader too. One that is fetching lost records (`repairing`) still asks, but cannot
+  // confirm the leader's term. The leader then starts a read of its own.
   if (status.leading || status.leader === undefined || status.repairing) return
   env.askedLeader?.(status.leader, status.term)
 }

@@ -40,7 +40,7 @@ export class Administrator<Message, Durable> {
       return
     }
 
-    // The operation was drawn before the run. Turn it into changes that suit the cluster as it is now, if there are any.
+    // The operation was drawn before the run. Turn it into changes that suit the cluster as it is now, if any do.
     const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
     const changes = changesOf(request, { leader, membership, isDown })
     if (changes.length === 0) {

@@ -111,7 +111,7 @@ class OperationGenerator {
           contact: JSON.stringify({ v: 1, peerUrls: [`http://m:${known.length}`] }),
         }
       case 'transfer':
-        // Without candidates, leadership goes to the most up-to-date voter.
+        // Without candidates, the leader chooses its successor.
         return { type, of: random(stream) < 0.5 ? [] : this.shuffled(known) }
     }
   }

@@ -16,7 +16,7 @@ import {
 // An engine may mark such a notification as deferrable if no client is waiting at that follower, and a real member then
 // delays it.
 //
-// Each `prove…` function is one test. It identifies commands and reads by numbers, which only need to be distinct.
+// Each `prove…` function is one test. It identifies commands and reads by numbers.
 // `commit(world, number)` proposes a command, and waits until all running members have applied it.
 
 /** "At once" means within this time, which is too short to wait for the next heartbeat. */
@@ -84,7 +84,10 @@ function* unannouncedDecisions(world: World): Generator<number> {
   }
 }
 
-/** A leadership transfer must finish at once, even if the successor has not been told of the latest decision. */
+/**
+ * A leadership transfer must finish within an eighth of an election timeout, even if the successor has not been told of
+ * the latest decision.
+ */
 export function proveTransferIsNotDeferred(world: World): void {
   let round = 0
   for (const unannounced of unannouncedDecisions(world)) {
