@@ -15,8 +15,8 @@ export interface Table {
 }
 
 /**
- * Selects the names of the columns that hold floats. SQLite recognizes those by REAL, FLOA or DOUB in the declared
- * type. The query omits virtual tables, whose `rootpage` is 0.
+ * Selects the names of the columns that are declared as floats: those with REAL, FLOA or DOUB in their type. The query
+ * omits virtual tables, whose `rootpage` is 0.
  */
 export const floatColumnsQuery = `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
   WHERE owner.type = 'table' AND owner.rootpage > 0
@@ -47,8 +47,8 @@ export function columnsOf(db: DatabaseSync, table: string): string[] {
 }
 
 /**
- * A shadow table that members can compare. Other shadow tables hold the full-text index itself, whose layout may differ
- * between SQLite versions even for the same data.
+ * A shadow table that members can compare. The others hold internals, such as the full-text index itself, whose layout
+ * may differ between SQLite versions even for the same data.
  */
 export interface Shadow {
   readonly name: string

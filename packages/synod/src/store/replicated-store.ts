@@ -74,7 +74,7 @@ interface Unfinished {
  * decoded, and must pass two checks before it is applied:
  *
  * - The _cluster level_ is a number in the replicated state, which rises once all members run a newer release. An
- *   operation that needs a higher level is refused.
+ *   operation that needs a higher level is refused, unless it was released before this check existed.
  * - The _budget_ exists only in Byzantine mode (PBFT), where a faulty member can propose anything. It limits the time
  *   and memory that one command can use.
  *
@@ -82,8 +82,8 @@ interface Unfinished {
  * are two reasons for a pause:
  *
  * - A long operation has used up its step. Suppose that a command has a put, a deletion of 5,000 keys and another put.
- *   `applyInSteps` applies the first put. Each `proceed` then deletes `keysPerStep` keys, and the last one also applies
- *   the second put.
+ *   `applyInSteps` applies the first put. Each `proceed` then deletes up to `keysPerStep` keys, and the last one also
+ *   applies the second put.
  * - In Byzantine mode, the store holds too much compacted history. The command then waits before its first operation,
  *   and each `proceed` checks the memory again.
  */
@@ -269,7 +269,6 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     // Without a context, no client of this member waits for the result, so it needs no key-value pairs.
     const pairsMax = context === undefined ? 0 : (context.pairsMax ?? Infinity)
     const store = this.current
-    // `refuse` returns an error if the operation exceeds the budget. Only otherwise does the store run it.
     return this.budget?.refuse(store, operation) ?? store.beginFor(operation, keysLeft, pairsMax, context?.reader)
   }
 

@@ -571,7 +571,7 @@ export class Store {
 
     this.compacted = revision
     // The log keeps all changes, even deletions, of the revisions after `wholeAfter`. After a compaction at 10, a watch
-    // may still start at 10, so `wholeAfter` is 9. Only `dropDeletionsIfFull` moves it on to 10.
+    // may still start at 10, so `wholeAfter` is 9. In a full store, `dropDeletionsIfFull` may move it on to 10.
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
 

@@ -98,7 +98,7 @@ function statusOf({ round, decided }: BenOrState): Pick<Look, 'role' | 'words' |
 
 /**
  * Labels a message. Its `kind` chooses the style in which it is drawn. A `confirmation` is a third vote in each round,
- * which exists only in the variant where all members share a common coin.
+ * which exists only if the members share a common coin, and its option `confirmed` is set.
  */
 function meaningOf(message: Message): BenOrMeaning {
   switch (message.type) {

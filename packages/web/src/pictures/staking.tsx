@@ -17,7 +17,7 @@ import './staking.css'
  * lesson's current step has chosen:
  *
  * - `lottery` shows how the proposer of each block is drawn.
- * - `votes` shows the validators' votes for _checkpoints_, which are the first blocks of the epochs (voting periods).
+ * - `votes` shows the validators' votes for _checkpoints_, the blocks at which the epochs (voting periods) begin.
  * - `rival` shows how much stake would have to vote twice to support a conflicting checkpoint in the same epoch.
  * - `surround` shows the same for a conflicting checkpoint in a later epoch, so it uses the same component.
  * - `stakes` shows the stake on each side of a network partition.

@@ -7,8 +7,8 @@ import { timeOf } from './sorted.ts'
 
 // The story is the list of events that the playground shows under "What happened". This file writes the events that are
 // the same for all protocols: violated invariants, and the faults and admin operations (`errands`) in a run's script
-// (its plan). When the plan's duration is over, at its `healingTime`, the simulator ends all faults. The story does not
-// mention those endings.
+// (its plan). The simulator ends all faults at the `healingTime`, which is normally when the plan's duration is over.
+// The story does not mention those endings.
 //
 // An event has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag `phrase`,
 // which shows an array, such as `${[node]}`, as a list of highlighted member names.

@@ -201,7 +201,8 @@ export class Leases {
     if (this.checkpointTerm === undefined) return
 
     // Suppose that lease time is 20 s, and the predecessor was allowed to renew a lease until 80 s. It can no longer
-    // do that, so the lease's last renewal was at 20 s at the latest. A lease without a renewal time gets 20 s too.
+    // do that, and the new leader resumes lease time at 20 s, so the lease counts as renewed at 20 s. A lease without a
+    // renewal time gets 20 s too.
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 

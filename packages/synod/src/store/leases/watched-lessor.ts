@@ -11,8 +11,8 @@ interface Watched {
   /** If the lease still exists at this time, the leader has failed to expire it. */
   overdueAt: number
   /**
-   * The time from which the lease counts as idle after a view change or a takeover. A renewal sets it a little into the
-   * future (see `watch`), and no idle time counts until then.
+   * The time from which the lease counts as idle after a view change or a takeover. A renewal sets it `renewalWindowMs`
+   * into the future (see `watch`). If a view change comes before that time, it is moved back to that of the change.
    */
   renewedBy: number
 }
@@ -30,8 +30,8 @@ interface Watched {
  * expiration names the grant that it ends, so it has no effect if the lease was renewed in the meantime.
  *
  * So there are two timers for each lease. Suppose that its TTL is 10 s, and `overdueAfterMs` is 5 s. The base class
- * runs only on the primary, and proposes the expiration 10 s after the last renewal. This class runs on every member,
- * and proposes it after 15 s, and then every 5 s until the lease has ended. Both read the `QuorumClock` below.
+ * counts only on the primary, and proposes the expiration 10 s after the last renewal. This class counts on every
+ * member, and proposes it after 15 s, and then every 5 s until the lease has ended. Both read the `QuorumClock` below.
  *
  * The primary also records the leases' idle times in the log, in _checkpoints_. Since those could be false, a member
  * reads them only once, at startup, when it has no observations of its own.
@@ -163,8 +163,8 @@ export class WatchedLessor extends Lessor {
 
   /**
    * Passes on a client's request for a lease's TTL (`leaseAsk`) or for a renewal, and returns a function that cancels
-   * it. `told` receives the seconds that are left, or `lostLease` if there is no such lease. A renewal needs no
-   * response from the leader, because it takes effect when it is applied.
+   * it. `told` receives the seconds that are left. If there is no such lease, a renewal gets `lostLease`, and a TTL
+   * request gets no response. A renewal does not wait for the leader, because it takes effect when it is applied.
    */
   override ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     if (type === 'leaseAsk') return super.ask(type, id, told)

@@ -21,7 +21,7 @@ import type { RevisionLog } from './revisions.ts'
  *     a deletion at 6                        freed
  *     a put at 8 that is overwritten at 9    freed
  *     a deletion at 8                        kept until a later snapshot raises `keptFrom`, which starts another pass
- *     a deletion at 10                       kept in any case, for a watch that starts at 10
+ *     a deletion at 10                       kept even after that snapshot, for a watch that starts at 10
  */
 export class Reclaiming {
   private readonly log: RevisionLog
@@ -32,9 +32,9 @@ export class Reclaiming {
   /**
    * The bounds of the current pass, copied when it began. They must not rise during the pass.
    *
-   * Suppose that a key was deleted at 8, created again, and deleted at 12. With `keptFrom` at 7, the pass keeps the
-   * first deletion. If the bound then rose to 15, the pass would free the second, and with it the key's record, to
-   * which the first deletion still refers.
+   * Suppose that a key was deleted at 8, created again, and deleted at 12, and that the compaction is at 14. With
+   * `keptFrom` at 7, the pass keeps the first deletion. If that bound then rose to 15, the pass would free the second,
+   * and with it the key's record, to which the first deletion still refers.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */

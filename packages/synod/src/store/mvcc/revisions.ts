@@ -283,7 +283,7 @@ export class RevisionLog {
     const release = this.hold(-1)
     let size = this.reclaimedSize
     for (const [i, page] of this.pages.entries()) {
-      // Nothing after the compacted revision is obsolete, so stop at the first page that begins there.
+      // Nothing after the compacted revision is obsolete, so stop at the first page that begins after it.
       if (page.count > 0 && page.modRevision(page.placeAt(0)) > compacted) break
       page.eachObsolete(compacted, (key, valueLength) => (size += this.sizeOf(key, valueLength)))
       if (i % pagesPerStep === pagesPerStep - 1) yield

@@ -8,11 +8,11 @@ import type { PutRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 // Comparing every pair of operations would take quadratic time. Instead, the algorithm sweeps over the keys in
 // ascending order. A put touches one key, and a deletion touches an interval of keys. Each branch of the transaction
 // keeps count of which of its operations touch the current key. At a put, those counts show whether another change
-// conflicts with it. For the branch "delete from a up to c, put d, put b", the sweep meets these points:
+// conflicts with it. For the branch "delete from a up to c, put d, put b", the points in key order are:
 //
 //     key   point                    deletions that touch the key
 //     a     the deletion starts      1
-//     b     put                      1, so the put conflicts, and the sweep stops
+//     b     put                      1, so the put conflicts, and the sweep goes no further
 //     c     the deletion ends        0
 //     d     put                      0
 

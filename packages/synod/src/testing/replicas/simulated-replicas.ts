@@ -187,7 +187,7 @@ export class SimulatedReplicas<
       this.fault = `${self}: ${message}`
       this.faultCause = cause
     }
-    // On a slow member, each step of the state machine takes simulated time.
+    // Each command takes simulated time, and more of it on a slow member.
     const spendTime = (): void => this.world.spendApplyTime(self)
     return strictMachine(machine, reportFault, spendTime)
   }

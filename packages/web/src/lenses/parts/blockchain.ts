@@ -72,7 +72,7 @@ export function lookAtChain<Block extends ChainBlock>(
   const entries = shownIds.flatMap((id) => tree.entries[id] ?? [])
 
   return {
-    // The other roles are for leaders and candidates, which a blockchain does not have.
+    // The role only chooses a drawing style, and this is the neutral one. A lens may override it.
     role: 'follows',
     words,
     number: `height ${applied.length}`,

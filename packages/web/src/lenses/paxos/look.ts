@@ -90,7 +90,7 @@ function tallyOf(
   members: readonly NodeId[],
 ): Tally {
   const needed = majority(members.length)
-  // `votes` lists, for each ballot, the acceptors from which this member has heard that they accepted it.
+  // `votes` groups the acceptors by the latest ballot that this member knows them to have accepted.
   const acceptors = votes.find((vote) => ballotText(vote.ballot) === ballotText(ballot))?.from ?? []
   if (acceptors.length > 0) return { of: 'accepts', from: acceptors, needed }
 
