@@ -58,7 +58,6 @@ export class Upgrader {
     const hasMigration = code.kinds.get(version) === kind
     if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
-    // `runUserCode` calls the function at once. If the migration throws, the outcome has the type `thrown`.
     const transaction = this.runner.beginTransaction(entry, version, time)
     const outcome = this.runner.runUserCode(entry, transaction, (context) => {
       // After the check above, the migration can be missing only if it is known to fail.

@@ -155,7 +155,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     this.proceed()
   }
 
-  /** Carries out the outputs for as long as the stage is `idle`, and adds the rest to the backlog. */
+  /** Carries out the outputs while the stage is `idle`. The rest go to the backlog, which `readable` usually skips. */
   private carryOutAll(outputs: readonly Output[]): void {
     const { state } = this.core
     for (const output of outputs) {

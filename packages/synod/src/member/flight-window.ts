@@ -107,8 +107,8 @@ export class FlightWindow {
    * Adjusts the window after one of this member's commands was applied, and was reported to `applied`. `applyTime` is
    * the state machine's total so far. `isShedding` is true while the member rejects writes because of overload.
    *
-   * The window is scaled by the ratio of the allowed latency to the measured one. In this example, one member writes
-   * alone, with a usual latency of 20 ms, and three commands land in turn:
+   * The new window is the load in flight, scaled by the ratio of the allowed latency to the measured one. In this
+   * example, one member writes alone, with a usual latency of 20 ms, and three commands land in turn:
    *
    * | in flight | latency  | congested | allowed | window afterward  |
    * |-----------|----------|-----------|---------|-------------------|

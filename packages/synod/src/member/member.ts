@@ -668,7 +668,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   //
   // Every event, such as a message, a timer or a sync, is handled in the same three steps:
   //
-  // 1. The event goes to the engine or to another part. The engine only queues its records and its outputs.
+  // 1. The event goes to the engine or to another part. The engine may send messages, but its records and its outputs
+  //    are only queued.
   // 2. `drainEngine` carries out those outputs. It applies the decided entries, for example.
   // 3. After the last event of the tick, `flush` proposes the new writes, and syncs all queued records together.
 

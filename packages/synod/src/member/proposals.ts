@@ -104,9 +104,9 @@ interface InFlight<Context> {
  * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
  * of this member is decided first.
  *
- * Flow control decides when the next command may leave. By default, with nearby members and fast disks, a member has at
- * most two commands in flight (`limits.undecided`). Writes that arrive meanwhile collect in the queue, and leave as one
- * command after the next decision. Two independent parts adjust that:
+ * Flow control decides when the next command may leave. A member normally has at most `limits.undecided` commands in
+ * flight, by default two. Writes that arrive meanwhile collect in the queue, and are proposed together after a
+ * decision. Two independent parts adjust that:
  *
  * - `Pipeline` lets further commands go early. With distant members or slow disks, waiting for a decision would take
  *   too long.
@@ -290,8 +290,9 @@ export class Proposals<Context> implements RequestTracker {
     // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
 
-    // Each command costs every member a sync and two messages, so small ones are wasteful. If the previous command had
-    // 50 operations and only 10 are queued, they wait until there are 50, unless they already fill a command.
+    // Each command costs every member a sync and two messages, so small ones are wasteful. If the newest command in
+    // flight has 50 operations and only 10 are queued, those wait for its decision. They may leave sooner if the queue
+    // grows to 50, or fills a command.
     const isBatchFull = this.queue.exceeds(commandBytes)
     const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
     const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided

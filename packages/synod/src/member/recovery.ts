@@ -34,12 +34,15 @@ const reportWaitTimeouts = 10
  * While there is no leader, members tell each other what they have left of the log. Several times per election timeout,
  * `check` draws a `Finding` from these reports, and sets the consensus engine's `RecoveryStage` accordingly:
  *
- * | finding                                | stage     | what the engine does                                         |
- * |----------------------------------------|-----------|--------------------------------------------------------------|
- * | `incomplete` or `reverted`, at first   | `waiting` | holds back all elections                                     |
- * | `intact`, or `incomplete` after a wait | `allowed` | holds ordinary elections, and votes in a peer's recovery     |
- * | `reverted`, once confirmed             | `due`     | starts a recovery election                                   |
- * | `forked`                               | undefined | holds ordinary elections, and takes no part in any recovery  |
+ * | finding                                | stage     | elections that this member starts |
+ * |----------------------------------------|-----------|-----------------------------------|
+ * | `incomplete` or `reverted`, at first   | `waiting` | none                              |
+ * | `intact`, or `incomplete` after a wait | `allowed` | ordinary ones                     |
+ * | `reverted`, once confirmed             | `due`     | only recovery elections           |
+ * | `forked`                               | undefined | ordinary ones                     |
+ *
+ * The member votes in a peer's recovery election unless the stage is undefined. After an unfinished recovery, the wait
+ * of `incomplete` has no time limit.
  *
  * A _recovery election_ needs every voter, and picks the best log that is left.
  *

@@ -7,7 +7,7 @@ import type { Referee } from './referee.ts'
  *
  * A node reports a decision without waiting for its disk. A crash may therefore lose a record on which the decision
  * rested, and the node is then excused. To tell the two cases apart, the check counts records. If a node had five when
- * it decided, it must report its decision again after any restart that finds at least five.
+ * it decided, it must report its decision again after each restart, until a restart finds fewer than five.
  */
 export class RememberedDecisions {
   private readonly check: Check

@@ -14,7 +14,7 @@ type Computed = Omit<OwnDigest, 'index'>
 
 /**
  * Reading the content visits an object once for each reference to it, so the content can be far longer than the
- * snapshot. If it is more than this many times as long, we stop reading it, and its checksum is null.
+ * snapshot. Beyond about this many times the snapshot's length, we stop reading it, and its checksum is null.
  */
 const contentPerSnapshotMax = 32
 

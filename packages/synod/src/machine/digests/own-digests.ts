@@ -23,8 +23,8 @@ interface Work {
 }
 
 /**
- * Once all members are upgraded, the state has the flag `rules.comparisonOnRequest`. Scheduled digests then stop after
- * this many commands, by which time most bugs have shown up. Later digests follow only a request or a migration.
+ * From cluster level 2 on, the rule `comparisonOnRequest` is in force. Scheduled digests then stop after this many
+ * commands, by which time most bugs have shown up. Later digests follow only a request or a migration.
  */
 const earlyCommands = 1000
 

@@ -3,7 +3,7 @@ import { partsOf, readClient, readKey, readTime, writeParts } from './fields.ts'
 import type { CommandOperation } from './operations.ts'
 
 // Writes and reads a user's command as it is stored in the log. This format is called the _plain_ encoding. A cluster
-// uses it once upgrades have raised its feature level to 2. The fields are, in order:
+// uses it once upgrades have raised the cluster level to 2. The fields are, in order:
 //
 // - `session` and `sequence` identify the call, so that it takes effect once even if it is proposed again.
 // - `lowest` says that the proposer no longer waits for any command with a lower sequence number.

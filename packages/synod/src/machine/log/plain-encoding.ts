@@ -34,7 +34,7 @@ export interface Encoding<Op> {
   read(input: Reader): Op
 }
 
-/** This table defines only the bytes. `read` must take the fields in the same order in which `write` puts them. */
+/** Each `read` must take the fields in the same order in which `write` puts them. */
 const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<Operation, { type: Type }>> } = {
   // A member opens a session for its commands. `opening` counts the member's starts.
   open: {

@@ -275,10 +275,7 @@ export class Directory {
   }
 }
 
-/**
- * Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete.
- * `introducers` becomes the field of that name in `Peers`.
- */
+/** Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete. */
 export function* writeIdentityFiles(directory: Directory, identity: Identity, introducers = {}): Task<undefined> {
   yield* waitOrThrow((done) => directory.writePeers({ ...noPeers, introducers }, done))
   return yield* waitOrThrow((done) => directory.writeIdentity(identity, done))

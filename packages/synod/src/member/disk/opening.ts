@@ -7,7 +7,8 @@
  *
  * - If the member cannot use the directory, for example because it is another member's, the step returns a `Halt`: the
  *   reason why the member must stop. The test `'code' in result` recognizes a `Halt`.
- * - If the disk fails or a metadata file is damaged, the step throws. `runOpening` turns that error into a `Halt`.
+ * - If the disk fails, or an essential file such as `identity` is damaged, the step throws. `runOpening` turns that
+ *   error into a `Halt`.
  * - If some journal records or the snapshot are lost, the step calls `engine.lost`, and startup goes on. The engine is
  *   then `repairing`: it will get the data from its peers.
  */

@@ -113,7 +113,7 @@ export function historyBefore(
  * | that run, at position 800     | false  | the directory has those writes                   |
  * | that run, at position 950     | true   | the directory was copied during that run         |
  * | another run, in epoch 5 or 6  | true   | the directory was copied before that run began   |
- * | any run in epoch 4 or earlier | false  | the runs of settled epochs are no longer checked |
+ * | any run in epoch 4 or earlier | false  | a run from a settled epoch need not be listed    |
  */
 export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
   // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.

@@ -85,8 +85,8 @@ export class Watermarks {
   /** The peers that have seen writes of this member that the directory lacks, each with the epoch of those writes. */
   private readonly witnesses = new Map<NodeId, number>()
   /**
-   * The epochs up to this one are _settled_: they are never used again, and their runs are no longer checked. After a
-   * revert, the peers still name the forgotten run. Settling its epoch keeps that from counting as another revert.
+   * The epochs up to this one are _settled_: they are never used again, and an unknown run from one of them is no sign
+   * of a revert. That matters after a revert, when the peers still name the forgotten run.
    */
   private settledEpoch: number
   private isReverted = false
@@ -282,7 +282,7 @@ export class Watermarks {
 
   // The file
 
-  /** Schedules a save, unless an earlier one is scheduled. `own.usual` is how long a sync takes on this disk. */
+  /** Schedules a save, unless an earlier one is scheduled. `own.usual` is this disk's sync time, or 0 if fast. */
   private saveLater(delay: Milliseconds = saveInterval): void {
     const { timers, syncTimes } = this.core
     timers.ensureWithin('save-watermarks', Math.max(delay, syncsBetweenSaves * syncTimes.own.usual))

@@ -101,7 +101,7 @@ export class Health {
     return this.peers.conditionOf(id, trustedLeader)
   }
 
-  /** The round trip to the most distant peer. A round trip of only a few milliseconds counts as 0. */
+  /** The round trip to the most distant peer. A round trip below 4 ms counts as 0. */
   get longestRoundTrip(): Milliseconds {
     return Math.max(0, ...this.others.map((id) => this.core.links.roundTrip(id)))
   }

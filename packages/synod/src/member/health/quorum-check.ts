@@ -29,8 +29,8 @@ interface Survey {
  * before the change was requested. A voter therefore counts only once it has responded to a new survey.
  *
  * For example, if c is to be removed from the voters a, b and c, then both a and b are needed for the new quorum. The
- * check passes as soon as both have responded in good health. If b responds that its disk is full, the change is
- * refused without further waiting. If b's response does not arrive, it is refused when the survey times out.
+ * check passes as soon as both have responded in good health. If both have responded, but b's disk is full, the change
+ * is refused at once. If b is connected but does not respond, the change is refused when the survey times out.
  */
 export class QuorumCheck {
   private readonly core: Core

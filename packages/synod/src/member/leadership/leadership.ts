@@ -14,8 +14,8 @@ type Core = Pick<
 >
 
 /**
- * For how many checks a leader stays out of elections after it has resigned (its back-off). There are two checks per
- * election timeout, so this is enough for two attempts by the other voters to elect a leader.
+ * For how many checks a leader that has resigned because it could not commit stays out of elections (its back-off).
+ * There are two checks per election timeout, so this is enough for two attempts by the other voters to elect a leader.
  */
 const backOffChecks = 8
 
@@ -49,7 +49,7 @@ interface Wait {
  * 1. After 0.2 s, it asks the other voters to sync their own disks (`testOtherDisks`).
  * 2. After 1 s, the wait is the handicap `slow-disk`. If a quorum of the others has synced quickly, the leader has a
  *    `reasonToLeave`, and begins a transfer (`leave`).
- * 3. If nobody has taken over a second later, it resigns (`resignIfStillLeading`).
+ * 3. If nobody has taken over about a second later, it resigns (`resignIfStillLeading`).
  *
  * Two pauses keep leadership from going around in circles:
  *
@@ -168,8 +168,6 @@ export class Leadership {
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
     const { leader, leading, decided } = this.core.status
-    // `decided` is the commit index, `leader` is the current leader, and `leading` says whether that is this member.
-    //
     // Count down the back-off. It starts over as long as the new leader has committed nothing either. Otherwise two
     // members that both cannot commit could keep taking turns.
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledCommitIndex

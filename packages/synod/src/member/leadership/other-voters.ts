@@ -32,7 +32,7 @@ export class OtherVoters {
     this.survey ??= this.core.sequences.take()
     const { survey } = this
 
-    // `health.awaits` is true while the voter's response to this survey is missing.
+    // `health.awaits` is true while the voter has not responded to this survey, but is able to.
     for (const id of this.otherVoterIds)
       if (this.isFasterThan(id, limit) && this.health.awaits(id, survey)) this.health.ask(id, survey)
   }
