@@ -19,15 +19,37 @@ const modulePreload = {
     hostType === 'html' || /\/raft-[^/]*$/.test(file) ? needed : [],
 }
 
-/** Many small files compress badly, so code that all protocols share, and the replicated store, are grouped. */
+/** Matches the modules whose paths end with one of these, without the extension. */
+function anyOf(...paths: readonly string[]): RegExp {
+  return new RegExp(`/(${paths.join('|')})\\.[jt]sx?$`)
+}
+
+/**
+ * Many small files compress badly, so modules that are loaded together are grouped. A group also takes the imports of
+ * its modules, unless an earlier group has them.
+ */
 const groups = [
   {
+    // What the front page and most lessons need. If a later group took one of these, the front page would load it.
     name: 'shared',
-    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|quorum-status|disagreement|explored-lens)|json-text|status-text|hues)\.ts$|preload-helper/,
+    test: anyOf(
+      'core/(contract|quorum|membership-steps|sha256)',
+      'plan/(artefact|draws|plan-text)',
+      'recording/(recording|rule-switch|quorum-status|disagreement|explored-lens)',
+      'json-text|status-text|hues|preload-helper',
+      'view/(app|ring|quorums)',
+    ),
   },
   {
+    // The replicated store, which the log engines run.
     name: 'store',
-    test: /\/(store\/(store-run|member-settings|crash-tolerant-store)|checks\/(repair-invariants|forgotten-votes)|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
+    test: anyOf(
+      'store/(store-run|member-settings|crash-tolerant-store)',
+      'checks/(repair-invariants|forgotten-votes)',
+      'lenses/parts/(damage|state-machine|store-text)',
+      'limits/budget|recording/recorder|names/index',
+      'synced-records|virtual-signatures|repair-reports',
+    ),
   },
 ]
 
