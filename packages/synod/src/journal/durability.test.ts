@@ -23,14 +23,14 @@ describe('an interrupted flush', () => {
       bench.powerCut()
 
       const { found, journal: next } = bench.opened()
-      expect(values(found.items).slice(0, 20)).toEqual(upTo(20))
-      expect(values(found.items)).not.toContain('hole')
+      const survivors = values(found.items)
+      expect(survivors.slice(0, 20)).toEqual(upTo(20))
+      expect(survivors).not.toContain('hole')
 
       // The remains of a torn record stay in the file. New records must still be found after the next power loss.
       write(bench, next, 31, 33)
       bench.powerCut()
-      const kept = values(bench.scan().items)
-      expect(kept.filter((value) => Number(value) > 21)).toEqual([31, 32, 33])
+      expect(values(bench.scan().items)).toEqual([...survivors, 31, 32, 33])
     }
   })
 })

@@ -517,8 +517,10 @@ test('an invalid replay file is rejected with the reason, and leaves the page un
   const file = join(folder.path, 'run.json')
   writeFileSync(file, '<b>no run</b>')
   const page = await open('')
+  const heading = await page.locator('h1').textContent()
 
   await page.locator('input[type=file]').setInputFiles(file)
+
   await expect.poll(() => page.locator('.note').textContent()).toMatch(/^run.json cannot be replayed: not JSON/)
-  expect(await page.locator('h1').textContent()).not.toBe('')
+  expect(await page.locator('h1').textContent()).toBe(heading)
 })

@@ -31,6 +31,9 @@ describe('the inactivity leak', () => {
     const quotient = 100
     for (const epochsWithoutFinality of [1, 2, 3, 4])
       expect(leakedStake(stake, epochsWithoutFinality, quotient)).toBe(stake)
+
+    // The fifth epoch costs one part in `quotient`.
+    expect(leakedStake(stake, 5, quotient)).toBeCloseTo(stake * 0.99)
   })
 
   test('pitfall N15: lets both sides of a partition finalize separately', () => {
