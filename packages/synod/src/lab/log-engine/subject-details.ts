@@ -5,8 +5,8 @@ import type { SubjectDetails } from '../protocol-entry.ts'
 /**
  * Returns what the command line needs to know about a simulated log engine:
  *
- * - `settings` has a sample of every setting. A user's plan is validated against the samples' names and types, so their
- *   values do not matter. The caller supplies the samples of the engine's own settings.
+ * - `settings` has a sample of every setting. A user's plan is validated against the samples' names, types and signs.
+ *   The caller supplies the samples of the engine's own settings.
  * - `describe` turns a client's operation into text.
  */
 export function logEngineDetails(engineSettings: object): SubjectDetails {

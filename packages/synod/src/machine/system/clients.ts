@@ -8,7 +8,7 @@
  *
  * - The _horizon_ is the number of the latest command in any evicted record.
  * - A record's `floor` is the horizon at the time when the record was created.
- * - A call's `since` says how many commands the client knew of before it first sent the call.
+ * - A call's `since` promises that the call is not among the first `since` commands.
  *
  * If `since` is below `floor`, the call may have been in an earlier record of this client, and is refused as `expired`.
  * For example:
@@ -18,7 +18,7 @@
  * | A call with `since` 40 is applied as command 42 | 0 | The client gets a record with the floor 0 |
  * | The record is evicted | 42 | The call's outcome is lost |
  * | The call is retried | 42 | Refused: a new record would have the floor 42, and 40 is below that |
- * | A new call has `since` 50 | 42 | Applied: it was first sent after all the evicted commands |
+ * | A new call has `since` 50 | 42 | Applied: it cannot be one of the evicted commands |
  *
  * @module
  */

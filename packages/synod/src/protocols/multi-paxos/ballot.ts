@@ -7,9 +7,11 @@ import type { Ballot } from './messages.ts'
 export const noBallot: Ballot = { round: 0, id: '' }
 
 /**
- * A candidate may be at most this many rounds ahead of what a quorum knows. Rounds normally advance one at a time. The
- * limit exists for members that lose journal records: such a member has forgotten its promise, but can ask a quorum for
- * their rounds, and then knows how high that promise can have been.
+ * Rounds normally advance one at a time. A member supports a round at most this far above the one on its disk, and a
+ * candidate campaigns at most this far above the round that a quorum has supported.
+ *
+ * The limit exists for members that lose journal records: such a member has forgotten its promise, but can ask a quorum
+ * for their rounds, and then knows how high that promise can have been.
  */
 export const roundStepMax = 100
 

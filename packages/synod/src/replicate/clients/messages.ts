@@ -48,9 +48,9 @@ export interface CommandRequest {
   /** The client no longer waits for any command with a lower sequence number. */
   readonly lowest: number
   /**
-   * How many commands the cluster had applied, as far as the client knew, when it first sent this call. The cluster
-   * remembers only a limited number of clients. If it has forgotten any since then, it may have applied this call and
-   * lost the record of that, so it can refuse the call instead of applying it twice.
+   * The client promises that this call is not among the cluster's first `since` commands. The cluster remembers only a
+   * limited number of clients. If it has forgotten a later command, that may have been this call, so it refuses the
+   * call instead of perhaps applying it twice.
    */
   readonly since: number
   /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
