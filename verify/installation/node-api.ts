@@ -14,7 +14,7 @@ const guarded = [
   /force-exit\.ts.*'execve'/,
   /package-files\.ts.*'getAssetKeys'/,
   /check-page\.ts.*'stripTypeScriptTypes'/,
-  /real-io\.ts.*'trackPromises'/,
+  /real-io-detector\.ts.*'trackPromises'/,
 ]
 const isGuarded = (line: string): boolean => guarded.some((pattern) => pattern.test(line))
 
