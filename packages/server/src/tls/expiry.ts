@@ -7,8 +7,11 @@ import type { Material } from './material.ts'
 
 // Reports when the certificates of one port expire. A port depends on its own certificate, on the intermediates that
 // follow it in the same file, and on the CAs in its CA file.
+//
+// `TlsSettings` names the two files, `certificate` and `authority`, each by its flag and its path. `Material` has the
+// certificates that were read from them.
 
-/** How often the log repeats that a certificate has to be renewed. */
+/** The log repeats once a day that a certificate has to be renewed. */
 const reminderMs = 86_400_000
 
 /** When the file that a flag names expires, in milliseconds since the epoch. */

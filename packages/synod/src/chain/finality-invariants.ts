@@ -25,7 +25,11 @@ export const finalityLasts: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
     },
 }
 
-/** Calls `check` when a node finalizes a block that differs from the first one finalized at that height. */
+/**
+ * Returns the function for an invariant's `watch`. It looks for a _conflict_: a node finalizes a block that differs
+ * from the first one finalized at that height. It passes a description of each conflict to `check`, which returns the
+ * text of a violation, or undefined if this conflict is acceptable.
+ */
 export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknown>, 'decided'>>(
   check: (conflict: string, nodes: readonly WatchedChain<State>[]) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
@@ -57,6 +61,7 @@ export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknow
 /** No two nodes ever have different final blocks at one height. */
 export const oneFinalBlock: Invariant<WatchedChain<Pick<ChainNodeState<unknown, unknown>, 'decided'>>> = {
   name: 'one final block at each height',
+  // Every conflict is a violation.
   watch: () => atEachConflict((conflict) => conflict),
 }
 

@@ -12,14 +12,14 @@ import { findStarts, initialStart } from './window-starts.ts'
 // For example, the values 1 to 50 are each written to a register and read back, and then a read returns 7. That read is
 // the _blocked_ call: the first whose response no order of the calls explains. It is explained in two ways:
 //
-// - The _window_ begins at the last moment with no call in flight, and so is short. Here it is the blocked read alone.
-//   Each state that was possible at that moment, with the calls that can follow it, is a _start_. Here the only start
-//   has the state 50.
+// - The _window_ is short, because it begins at the last moment with no call in flight. Here it says: "the register
+//   held 50, and then a read returned 7".
 // - The _proof_ begins at the initial state, and stands on its own. Here it is the read of 50 followed by the read of
 //   7: whatever became of the writes, 7 cannot have come back after 50.
 //
-// `shrink` finds both by trial: it leaves out some calls, and searches for a linearization again. It returns the calls
-// that it has `kept`, or undefined if it cannot show that the calls it was given have no linearization.
+// `shrink` finds both by trial: it leaves out some calls, and searches for a linearization again. It takes a list of
+// _starts_, each of which is a possible state with the calls that can follow it. It returns the calls that it has
+// `kept`, or undefined if it cannot show that the calls it was given have no linearization.
 
 /** Why a history is not linearizable, with as few operations as possible. */
 export interface Explanation<Operation = unknown, Result = unknown> {
@@ -86,19 +86,20 @@ function findWindow<Operation, Result, State>(
 ): Shrunk<Operation, Result, State> & { readonly possible: readonly string[] } {
   // A model may "prepare" the calls for the search. For example, it drops a call with an unknown outcome if no response
   // shows its effect. Later responses help with that too, so all calls are prepared before the later ones are cut off.
-  const prefix = upTo(prepareCalls(calls, model), blocked)
-  const alreadyPrepared: Prepare<Operation, Result> = (some) => some
-  const { starts, possible } = findStarts(prefix, blocked, model)
+  const preparedCalls = upTo(prepareCalls(calls, model), blocked)
+  // `shrink` takes a function that prepares the calls of each trial. Here it has nothing left to do.
+  const leaveAsTheyAre: Prepare<Operation, Result> = (trialCalls) => trialCalls
+  const { starts, possible } = findStarts(preparedCalls, blocked, model)
 
   // `findStarts` replays the calls in order, and knows at each moment only the responses so far. It may therefore
   // return a state from which the window is linearizable. Shrinking then fails, and is repeated from the initial state.
   const shrunk =
-    shrink(starts, blocked, model, meter, alreadyPrepared) ??
-    shrink([initialStart(prefix, model)], blocked, model, meter, alreadyPrepared)
+    shrink(starts, blocked, model, meter, leaveAsTheyAre) ??
+    shrink([initialStart(preparedCalls, model)], blocked, model, meter, leaveAsTheyAre)
   if (shrunk !== undefined) return { ...shrunk, possible }
 
   // If that has failed too, the window consists of all calls up to the blocked one.
-  return { starts: [initialStart(prefix, model)], kept: prefix, possible }
+  return { starts: [initialStart(preparedCalls, model)], kept: preparedCalls, possible }
 }
 
 /** Returns the calls of the proof, or none if a limit was reached before it was found. */
@@ -109,7 +110,7 @@ function findProof<Operation, Result, State>(
   meter: Meter,
 ): readonly Call<Operation, Result>[] {
   // The proof must not rely on calls that it omits, so each trial prepares just the calls that it keeps.
-  const prepare: Prepare<Operation, Result> = (some) => prepareCalls(some, model)
+  const prepare: Prepare<Operation, Result> = (trialCalls) => prepareCalls(trialCalls, model)
 
   // The calls up to the blocked one are usually enough. If they are linearizable by themselves, the violation depends
   // on a later response, so the second attempt uses all calls.

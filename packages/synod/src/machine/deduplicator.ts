@@ -19,9 +19,9 @@ interface DeduplicationHost {
   /** The behaviors that all members have agreed on, some of which concern idempotency keys. */
   readonly rules: Rules
   /**
-   * Called for a call that does not run, because it is refused or has a stored outcome. The call still counts as one
-   * more command, in the log entry at `index`. Returns the outcome to report: the given one, unless a majority of the
-   * members has voted for another.
+   * Called for a call that does not run, because it is refused or has a stored outcome. It counts the call as one more
+   * command, in the log entry at `index`, and normally returns the given outcome. The exception is a command that the
+   * members reject by a vote, which they hold when the user's code has thrown: it then returns that rejection.
    */
   conclude(index: Index, outcome: Outcome): Outcome
 }
@@ -76,19 +76,22 @@ export class Deduplicator {
     const { key, client } = call
     const { keys, clients } = host.system
 
-    // A table's `once` takes an `Attempt`. It calls the attempt's `apply` if the call is new to that table, and its
-    // `conclude` if the table has the outcome already. Build the attempts from the inside out: the command itself, then
-    // the command guarded by its key.
+    // A table's `once` takes an `Attempt`, which has two callbacks. It calls `apply` if the call is new to that table,
+    // and `conclude` if the table has the outcome already.
     const conclude = (outcome: Outcome): Outcome => host.conclude(index, outcome)
-    const runCommand: Attempt = { apply, conclude }
-    const runOncePerKey: Attempt =
-      key === undefined ? runCommand : { apply: () => keys.once(key, text, host, runCommand), conclude }
-    if (client === undefined) return runOncePerKey.apply()
+
+    // The key table runs the command itself. The client table goes through the key table first, if there is a key.
+    const attemptForKeyTable: Attempt = { apply, conclude }
+    const attemptForClientTable: Attempt =
+      key === undefined ? attemptForKeyTable : { apply: () => keys.once(key, text, host, attemptForKeyTable), conclude }
+
+    // Without a client, skip the client table, and do directly what it would do for a new call.
+    if (client === undefined) return attemptForClientTable.apply()
 
     // A lying member could forge a call under this client's ID. The table tells the forged call from the real one by
     // their digests, which are hashes of the calls.
     const digest = this.isByzantine ? callDigestOf(call, text) : undefined
-    return clients.once(client, host.commands, runOncePerKey, digest)
+    return clients.once(client, host.commands, attemptForClientTable, digest)
   }
 
   /**

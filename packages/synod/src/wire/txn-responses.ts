@@ -38,8 +38,8 @@ export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succee
     const response = result.responses[i]
     if (response === undefined) continue
 
-    // The response is nested twice: it is a field of a ResponseOp, which is an element of the list in field 3. Both
-    // messages end at the same byte, so one mark serves for both calls of `end`.
+    // The response is nested twice. It is field 1, 2, 3 or 4 of a ResponseOp, depending on its type, and the ResponseOp
+    // is an element of the list in field 3. Both messages end at the same byte, so one mark serves for both.
     const mark = out.begin()
     switch (response.type) {
       case 'range':
@@ -69,7 +69,7 @@ export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succee
   out.flag(2, result.succeeded)
 }
 
-/** Deeper nesting than any valid transaction has. The limit protects the stack. */
+/** Just above the 128 levels that a valid transaction can nest (`txnDepthMax`). The limit protects the stack. */
 const depthMax = 130
 
 export function readTxnResponse(input: ProtoReader, depth = 1): TxnResponse {

@@ -60,6 +60,8 @@ async function tryToPrepare(pod: Pod, volume: Volume, log: Logger): Promise<Star
   // If the backup for that restore waits on this pod's volume, create the new cluster's data from it.
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
 
+  // The IDs of the member and the cluster whose data is on the volume. Undefined if there is no data, or only that of a
+  // member that has never taken part in a cluster.
   const storedMember = await volume.owner()
   if (storedMember === undefined) return joinOrBootstrap(pod, volume, log)
 
@@ -126,7 +128,8 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   const confirmed = await attempt(pod.membership(others))
   if (!(confirmed instanceof CommandError)) return joinCluster(pod, volume, confirmed, others, log)
 
-  // No cluster is running. The record decides whether this pod may help to create one.
+  // No cluster is running. Register this pod in the record, which decides whether it may help to create one. If so, the
+  // claim has the initial members' ordinals, and a random `token` that gives the new cluster an ID of its own.
   const claim = await claimInitialMember(pod, replicas, await volume.id())
   if (claim === undefined) throw new CommandError(noQuorumMessage(pod, confirmed))
   const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')

@@ -2,10 +2,13 @@ import type { Credentials } from '@synod/client'
 import { rpc } from '../../proto/codec.ts'
 import type { Probe } from './access-probes.ts'
 
-// The changes to the permissions from which `checkAcknowledgedChange` draws one. Each lists the calls ("probes") that
-// a member must refuse afterwards.
+// One check of `synod simulate server` (`checkAcknowledgedChange`) takes away a permission at one member, brings down
+// the whole cluster, and restarts only that member. The member must not serve calls under the old permissions.
+//
+// This file lists the changes from which the check draws one, each with the calls that must be refused afterwards. Such
+// a call is a "probe": a request to the JSON gateway, with a path below `/v3/` and with its keys in base64.
 
-/** The user whose permissions are changed. */
+/** The user whose permissions are changed. It has a role of the same name, which grants its one permission. */
 export const visitor: Credentials = { name: 'visitor', password: 'visitor' }
 /** The one key that the visitor may read. */
 export const visitorKey: Buffer = Buffer.from('visited')
@@ -34,6 +37,7 @@ const rootCalls: readonly Probe[] = [
 /** A change to the permissions, and the visitor's calls that it forbids. */
 export interface Change {
   readonly name: string
+  /** Builds the gRPC call that makes the change. */
   readonly request: () => ReturnType<typeof rpc>
   readonly forbids: readonly Probe[]
 }

@@ -14,7 +14,10 @@ interface StateParts {
   readonly components: readonly number[]
   /** The envelopes that the network may deliver next. */
   readonly deliverable: readonly number[]
-  /** A run may have only a limited number of some events, such as client inputs. This counts those that it has had. */
+  /**
+   * A run has a _budget_ for some events, such as client inputs. This says how much of it is used up. It is one integer
+   * into which several counts are packed, and an event's `counter` selects the bits that count that event.
+   */
   readonly spent: number
 }
 
@@ -50,10 +53,12 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
 ): number[] {
   const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number: localEvent, counter }) => {
     const { type } = transitions.localEvent(localEvent).event
-    // Each input may happen once in a run, so it is due only until some node has had it.
+    // Each input may happen once in a run, so it is due only until some node has had it. After that the budget returns
+    // false, and notes the refusal for the report of what the search has left out.
     if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
     return type === 'sync' || type === 'restart'
   })
+  // Both lists hold IDs of local events. An event's ID is its `number`.
   const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map((event) => event.number)]
 
   // An event that may have no effect is not due, because a fair run could repeat it forever in the same state.

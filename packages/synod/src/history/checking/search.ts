@@ -174,10 +174,10 @@ export class Search<Operation, Result, State> {
     if (isReturn) return this.endPurePhase(call - this.problem.completedCount)
 
     if (this.isPure(call) && this.isClientReady(call) && !this.passesDeadline(call)) {
-      const after = this.tryCall(call)
-      if (after !== doesNotFit) {
-        assert(after === this.state, 'model: a pure operation must not change the state')
-        this.place(call, after, byForce)
+      const nextState = this.tryCall(call)
+      if (nextState !== doesNotFit) {
+        assert(nextState === this.state, 'model: a pure operation must not change the state')
+        this.place(call, nextState, byForce)
       }
     }
 
@@ -220,9 +220,9 @@ export class Search<Operation, Result, State> {
     // this phase, so all calls are tried here.
     const hasDeadlines = this.deadlines !== undefined
     const isCandidate = (hasDeadlines || !this.isPure(call)) && this.isClientReady(call)
-    const after = isCandidate ? this.tryCall(call) : doesNotFit
-    if (after === doesNotFit) this.cursor = this.unplaced.after(call)
-    else this.descend(call, after)
+    const nextState = isCandidate ? this.tryCall(call) : doesNotFit
+    if (nextState === doesNotFit) this.cursor = this.unplaced.after(call)
+    else this.descend(call, nextState)
   }
 
   /** One step of the `unknown` phase: tries to place the call at the cursor. Returns false if there are no more. */
@@ -242,11 +242,11 @@ export class Search<Operation, Result, State> {
     const waitsForTwin = earlierTwin >= 0 && !this.placedUnknown.has(earlierTwin - completedCount)
 
     const isCandidate = isAvailable && !waitsForTwin && this.isClientReady(call)
-    const after = isCandidate ? this.tryCall(call) : doesNotFit
+    const nextState = isCandidate ? this.tryCall(call) : doesNotFit
 
     // An unknown call may be left out, so placing it is pointless unless it fits and changes the state.
-    if (after === doesNotFit || after === this.state || this.overwritesLastCall(call, after)) this.cursor++
-    else this.descend(call, after)
+    if (nextState === doesNotFit || nextState === this.state || this.overwritesLastCall(call, nextState)) this.cursor++
+    else this.descend(call, nextState)
     return true
   }
 
@@ -255,11 +255,13 @@ export class Search<Operation, Result, State> {
    * leads to the same state with or without a `write 1` before it. The search also tries `write 2` alone, which is at
    * least as good, so it can skip the pair.
    */
-  private overwritesLastCall(call: number, after: number): boolean {
-    const last = this.order[this.depth - 1]
-    if (this.depth === 0 || last === undefined || last < this.problem.completedCount) return false
+  private overwritesLastCall(call: number, nextState: number): boolean {
+    const lastCall = this.order[this.depth - 1]
+    if (this.depth === 0 || lastCall === undefined || lastCall < this.problem.completedCount) return false
+
+    // The last call is an unknown one. Try `call` in the state from before it.
     const classOf = this.at(this.problem.classOf, call)
-    return this.states.next(this.at(this.statesBefore, this.depth - 1), classOf) === after
+    return this.states.next(this.at(this.statesBefore, this.depth - 1), classOf) === nextState
   }
 
   /**
@@ -272,8 +274,8 @@ export class Search<Operation, Result, State> {
   }
 
   /** Places a call as a choice that backtracking can revise, and starts the next depth. */
-  private descend(call: number, after: number): void {
-    this.place(call, after, byChoice)
+  private descend(call: number, nextState: number): void {
+    this.place(call, nextState, byChoice)
     this.phase = 'pure'
     this.cursor = this.unplaced.first
   }
@@ -294,15 +296,15 @@ export class Search<Operation, Result, State> {
     return false
   }
 
-  /** Appends a call to the order. `after` is the ID of the state that it leads to. */
-  private place(call: number, after: number, placement: typeof byChoice | typeof byForce): void {
+  /** Appends a call to the order. */
+  private place(call: number, nextState: number, placement: typeof byChoice | typeof byForce): void {
     const { completedCount } = this.problem
     this.order[this.depth] = call
     this.statesBefore[this.depth] = this.state
     this.placement[this.depth] = placement
     this.depth++
     this.deadlines?.notePlaced(call, this.depth)
-    this.state = after
+    this.state = nextState
 
     if (call >= completedCount) {
       this.placedUnknown.add(call - completedCount)
@@ -340,7 +342,8 @@ export class Search<Operation, Result, State> {
 
   /**
    * Whether placing this call would make an unplaced unknown call miss its deadline. Even a pure call then rules
-   * something out, so it is left to the `completed` phase, which also tries alternatives.
+   * something out, so it is left to the `completed` phase, which also tries alternatives. For example, a write with the
+   * deadline 5 can no longer be placed after a read that was invoked at rank 7.
    */
   private passesDeadline(call: number): boolean {
     return this.deadlines?.wouldPassAny(call, this.depth) === true

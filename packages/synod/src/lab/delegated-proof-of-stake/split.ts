@@ -68,6 +68,7 @@ class Producer {
     this.tree.add(block)
 
     const { head } = this
+    // `proposed` and `irreversible` are the greatest heights on the head's branch that have reached those stages.
     const finalHeight = this.flaws.oneStage === true ? head.proposed : head.irreversible
     const ancestors = [...this.tree.ancestry(head.block.id)]
     this.irreversibleId = ancestors.find(({ height }) => height === finalHeight)?.block.id ?? this.irreversibleId
@@ -87,8 +88,8 @@ class Producer {
 }
 
 /**
- * Runs four honest producers that follow the longest branch, with half of the blocks delivered some turns late. Returns
- * whether two producers end up with conflicting irreversible blocks.
+ * Runs four honest producers that follow the longest branch, while some blocks are delivered several turns late.
+ * Returns whether two producers end up with conflicting irreversible blocks.
  */
 export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean {
   const nodes = producers.map(() => new Producer(flaws))
@@ -102,6 +103,8 @@ export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean 
 
     for (const to of nodes) {
       if (to === current) continue
+      // `choose(stream, n)` draws an integer below n. Half of the deliveries are immediate, and the rest take 0 to 5
+      // turns, so that a producer often builds on a chain that lacks the newest blocks.
       const delay = choose(stream, 2) === 0 ? 0 : choose(stream, 6)
       inFlight.push({ block, to, at: turn + delay })
     }

@@ -33,14 +33,16 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   engine: multiPaxosEngine,
   invariants: [
     ...multiPaxosInvariants,
+    // These two check the repair of a member that has lost records. The view tells them how to read its state.
     forgottenVotesAreVoid(multiPaxosRepairView),
     repairsRecoverDecided(multiPaxosRepairView),
   ],
   situations: multiPaxosSituations,
   membershipSituations,
-  // A read is confirmed by the voters of the next undecided slot.
+  // The voters that confirm a read are those of the next undecided slot (position in the log). They depend on `alpha`,
+  // because a new membership takes effect that many slots after it was chosen.
   electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),
-  // At most `alpha` slots are open at a time, so one disk sync can decide no more commands than that.
+  // `alpha` is also the most slots that may be undecided at a time, so one disk sync can decide no more commands.
   commandsPerSync: (settings) => optionsOf(settings).alpha,
   // Creates the object through which the invariants see one member.
   observe: (id, settings) => new ObservedMultiPaxos(id, failoverTiming(optionsOf(settings))),
@@ -96,7 +98,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
     }),
   }
   const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}
+  // Also draw the options that the server and `replicate()` set differently, so that the runs cover both.
   const member = withHostOptions(stream, drawn.member, { isByzantine: false })
 
+  // In a third of the runs, each member gets a priority for becoming the leader.
   return { ...drawn, ...extraClients, member, ...drawPriorities(stream, nodes) }
 }

@@ -43,13 +43,15 @@ export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolea
   const publicTipHeight = publicHeight(state, self)
 
   if (isOwn) {
-    // Suppose that the new block is the only secret one, and that its parent has a rival of the same height. Then two
-    // public branches were racing. The new block decides that race, so it is published at once.
+    // A new block stays secret, unless it decides a race between two public branches. Then it is published at once:
+    //
+    //     a ─ b ─ new        `new` is the only secret block.
+    //     └── c              Its parent b has a public rival c at the same height.
     const ownPublicTipId = withheld[0]?.parent
-    const hasRival = Object.values(state.tree.entries).some(
+    const isInRace = Object.values(state.tree.entries).some(
       ({ height, block }) => height === publicTipHeight && block.id !== ownPublicTipId,
     )
-    return hasRival && withheld.length === 1 ? withheld : []
+    return isInRace && withheld.length === 1 ? withheld : []
   }
 
   const ownHeight = state.applied.length

@@ -36,7 +36,7 @@ import { campaigns, commits, elected, gets, synced } from './raft-script-steps.t
 //
 // A server also sends messages to itself, such as its own vote, and the acknowledgement (`appended`) of its own entry.
 //
-// A leader numbers its rounds of messages. Round 1 follows its election, and each heartbeat timeout begins another.
+// A follower that has heard from a leader ignores candidates until its `lease` timer fires.
 //
 // `excluded` lists the events that the search then leaves out, to stay small:
 //
@@ -71,7 +71,10 @@ const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
 /** After `aLeads`, a decides a command with b. b has the entry, but is never told that it is decided. */
 const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...commits('a', 'b'), loseAll]
 
-/** The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
+/**
+ * The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. A leader
+ * numbers its rounds of messages: round 1 follows its election, and each heartbeat timeout begins another.
+ */
 const aRestarted = [
   ...aLeads,
   fires('a', 'heartbeat'),
@@ -80,7 +83,10 @@ const aRestarted = [
   starts('a'),
 ]
 
-/** d requests votes in term 2, and has the vote of b. Its request to c is still in flight. */
+/**
+ * d requests votes in term 2, and has the vote of b. Its request to c is still in flight. The two newest records of b
+ * are now the new term and the vote, so `losesNewest('b', 2)` makes it forget both.
+ */
 const dHasVoteOfB = [...campaigns('d', 'b', 'c'), gets('b', 'requestVote', 'd'), gets('d', 'vote', 'b')]
 
 /** a commits the removal of d. b, c and d have that entry too, but do not know that it is committed. */
@@ -263,6 +269,7 @@ export const beginnings: readonly Beginning[] = [
   // --begin 20
   {
     what: 'Figure 8: a leads term 3 and sends b its entry from term 1; c, which has an entry from term 2, may campaign',
+    // All messages from before term 3 are lost.
     events: [...aInTerm3, { each: [' is lost'], except: [['"term":3,']] }],
     excluded: [fires('a'), fires('b'), timeouts('heartbeat')],
   },

@@ -184,12 +184,14 @@ export class Watermarks {
    */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
     const { options, engine } = this.core
+    // The peer gets no reports unless this new handshake passes the check below.
     this.reportedPositions.delete(from)
-    // The peer runs a release without watermarks, so it is not sent any either.
+
+    // The peer runs a release without watermarks, so there is nothing to check. Accept it.
     if (lastSeen === undefined) return undefined
 
-    // Accept the peer if the directory has all the writes that the peer has seen, so that `lastSeen` is not beyond it.
-    // But a peer that has once shown a revert (a witness) stays refused for the rest of this run.
+    // The usual case: the peer has never shown a revert in this run, and has seen no writes beyond what the directory
+    // has. Accept it. A peer that has once shown a revert (a witness) stays refused for the rest of this run.
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
       this.reportedPositions.set(from, nothingReported)
       this.report()
@@ -298,6 +300,7 @@ export class Watermarks {
   }
 
   private write(): void {
+    // This write serves the callbacks that wait now. Those that arrive while it runs are collected for the next one.
     const { core, current, saveCallbacks } = this
     this.saveCallbacks = []
     this.isSaving = true
@@ -306,7 +309,7 @@ export class Watermarks {
     this.directory.writeWatermarks(current, (error) => {
       this.isSaving = false
 
-      // A lack of space or file descriptors may pass. Any other error halts the member.
+      // `lacks` is set if space or file descriptors have run out, which may pass. Any other error halts the member.
       if (error !== undefined && error.lacks === undefined) {
         core.diskFailed(error)
         return
@@ -316,7 +319,7 @@ export class Watermarks {
       else this.retrySaveLater(error)
       this.hasLastSaveFailed = error !== undefined
 
-      // Saves that were requested during this write need another one.
+      // Start the next write if one was requested meanwhile. Then call the callbacks of the write that has just ended.
       if (this.saveCallbacks.length > 0) this.write()
       for (const done of saveCallbacks) done()
     })

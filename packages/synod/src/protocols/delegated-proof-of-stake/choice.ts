@@ -36,7 +36,10 @@ function statementOf(chain: BlockId, { producers, sequence }: Omit<Choice, 'sign
   return out.control.subarray(0, out.length)
 }
 
-/** Minimum encoded size: the holder's length, a count, the sequence number and the signature's length. */
+/**
+ * The size of an encoded choice whose strings and lists are empty: 4 bytes each for the holder's length, the number of
+ * producers and the signature's length, and 8 for the sequence number (`u53`, an integer of up to 53 bits).
+ */
 export const leastChoiceBytes = 20
 
 export function writeChoice({ holder, producers, sequence, signature }: Choice, out: Writer): void {
@@ -51,6 +54,7 @@ export function readChoice(input: Reader): Choice {
     holder: input.text(),
     producers: input.nodes(),
     sequence: input.u53(),
+    // `bytes` returns a view into the reader's buffer, so take a copy.
     signature: input.bytes().slice(),
   }
 }

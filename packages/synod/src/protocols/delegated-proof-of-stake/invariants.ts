@@ -27,7 +27,9 @@ const proposedBlockIsKept: Invariant<DelegatedProofOfStakeNode> = {
   name: 'a producer leaves a proposed block only for a higher one',
   watch: () =>
     atEachHead<DelegatedProofOfStakeState>(({ tree, applied, produced }) => {
-      // `applied` ends with the head. It is empty at the genesis, where there is nothing to check.
+      // This runs whenever a node's head has changed. `applied` is the node's chain, which ends with the head. It is
+      // empty at the genesis, where there is nothing to check. `produced` has the last block that the node has signed.
+      // A block's entry in the tree has the lock of its branch, whose height is `proposed`.
       const head = tree.entries[applied.at(-1)?.id ?? '']
       const lastProduced = tree.entries[produced.block.id]
       if (head === undefined || lastProduced === undefined || compareLocks(head, lastProduced) >= 0) return undefined
@@ -40,6 +42,7 @@ export function delegatedProofOfStakeInvariants(
   options: DelegatedProofOfStakeOptions,
   byzantine: readonly NodeId[] = [],
 ): readonly Invariant<DelegatedProofOfStakeNode>[] {
+  // `equivocations` has a node's evidence against the producers that have signed two blocks for one slot.
   const provenGuilty = ({ equivocations }: DelegatedProofOfStakeState): readonly NodeId[] => Object.keys(equivocations)
   return [
     oneFinalBlock,

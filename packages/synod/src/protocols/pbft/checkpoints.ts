@@ -29,10 +29,13 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
     assert(digest === stable.digest, 'the state digest must match the stable checkpoint')
 
   const isAlreadyStable = sequence <= stable.sequence
+  // A learner has no vote, and neither has a replica that is recovering from a loss of data.
   if (isAlreadyStable || !mayVote(state, env.self)) return
 
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   const checkpoint = { type: 'checkpoint', sequence, digest, signature } as const
+  // `record` stores the vote in the state and in the journal. Once it is on disk, `multicast` sends it to all replicas,
+  // including this one. So our own vote is counted by `onCheckpoint`, like any other.
   record(pbft, { type: 'checkpoint', checkpoint })
   multicast(pbft, checkpoint)
 }
@@ -79,6 +82,7 @@ export function stabilize(pbft: PbftContext, stable: StableCheckpoint): void {
   if (ownVote?.sequence === sequence)
     assert(ownVote.digest === stable.digest, 'the local checkpoint must match the stable checkpoint')
 
+  // This sets `state.stable`, which moves the window.
   record(pbft, { type: 'stable', stable })
 
   for (const votedSequence of Object.keys(state.checkpoints).map(Number)) {

@@ -11,28 +11,24 @@ import { askForView } from './view-change.ts'
 // the others without voting, until the cluster has moved past every vote that it may have forgotten.
 //
 // To find out how far those votes can reach, the replica signs a new request. Suppose that a quorum commits this
-// request with sequence number s in view v. Those commits are newer than the loss, which gives two bounds. Both are
-// kept in `state.bound`.
+// request with sequence number s in view v. Those commits are newer than the loss, which gives two bounds:
 //
-// No lost vote has a sequence number above s + `window`. Every checkpoint that was stable before the loss is below s,
-// and a replica votes at most `window` numbers above its stable checkpoint.
-//
-// No lost vote is from a view after v:
-// 1. A view starts only once a quorum has asked for it, and a replica that has asked never returns to an earlier view.
-// 2. Any quorum shares an honest replica with the quorum that has just committed in v. So before the loss, no quorum
-//    had asked for a view after v, and no such view had started.
-// 3. A replica may ask for at most one view beyond what a quorum has asked for. So this one may have asked for v + 1.
+// - No lost vote has a sequence number above s + `options.window`. A replica votes at most `window` numbers above its
+//   stable checkpoint, and every checkpoint that was stable before the loss is below s.
+// - No lost vote is from a view after v. A view starts only once a quorum has asked for it, and a replica that has
+//   asked never returns to an earlier view. So if a later view had started, no quorum could still have committed in v.
 //
 // For example, let the window be 256, with a checkpoint every 32 sequence numbers. If the new request is decided at
-// 1,000 in view 3, the lost votes reach at most 1,256. The repair ends when the checkpoint at 1,280 is stable, and the
-// replica votes again from view 4 on.
+// 1,000 in view 3, `state.bound` becomes `{ view: 3, through: 1256 }`. The repair ends when the next checkpoint, at
+// 1,280, is stable. The replica then votes again from view 4 on (`endRepair` says why not in view 3).
 
 /**
  * Returns the first record for a new journal segment. Normally that is a "head", a copy of the persistent state. During
  * a repair, the head is wrapped in a `repairing` record, so that the repair continues after a restart.
  *
- * The `repairing` record that begins a repair is marked with `isAnew`. A replay of the journal starts over at that
- * mark, and ignores the damaged records before it.
+ * The first such record is marked with `isAnew`, and writing it sets `repair.isBegun`. A replay of the journal starts
+ * over at that mark, and ignores the damaged records before it. So the record also keeps the newest list of voters that
+ * the replica knows (`knownVotersOf`), which may come from those damaged records.
  */
 export function segmentHeadOf(state: PbftState): Durable {
   const { repair } = state
@@ -70,9 +66,10 @@ export function endRepair(pbft: PbftContext): void {
   const { bound } = state
   if (bound === undefined || state.stable.sequence < bound.through) return
 
-  // Before the loss, this replica may have sent a view-change message for v + 1, which lists what it had prepared until
-  // then. The next primary can still use that message, and would not learn of anything that the replica prepared in v
-  // from now on. So the replica must not vote in v again, and asks for v + 1 instead.
+  // A replica may ask for one view beyond what a quorum has asked for. So before the loss, this one may have sent a
+  // view-change message for v + 1, where v is `bound.view`. That message lists what it had prepared until then. The
+  // next primary can still use it, and would not learn of anything that the replica prepared in v from now on. So the
+  // replica must not vote in v again, and asks for v + 1 instead.
   if (state.view <= bound.view && isVoter(state, env.self)) askForView(pbft, bound.view + 1)
 
   record(pbft, { type: 'repaired' })

@@ -12,15 +12,8 @@
 //
 // If a rival gains enough votes or a new block, the search starts again from the finalized block.
 //
-// In the data below, the `root` of a checkpoint or vote is the ID of the block that it names. `state.open` lists the
-// blocks that are not final yet in their order of arrival, and `state.latest` has each validator's latest vote.
-//
-// Time is divided into slots of at most one block each, and slots are grouped into epochs. A `Tally` has the inputs of
-// the fork choice for a set of candidates:
-//
-// - `tips` has the latest checkpoint that each tip has justified, and `justified` is the latest of those.
-// - `stakes` has the weight of each validator's vote.
-// - `boost` is extra weight for the current slot's block, if that arrived on time. It counts like one more vote.
+// Time is divided into slots of at most one block each, and slots are grouped into epochs. The `root` of a checkpoint
+// or vote is the ID of the block that it names.
 
 import { heaviestHead, isSame, type BlockId, type VotedBlock } from '../../chain/index.ts'
 import { present } from '../../core/index.ts'
@@ -38,7 +31,8 @@ const epochsAboveBase = 2
 export function bestHead(node: Validator): BlockId {
   const { state } = node
 
-  // Reuse the candidates from the last call, if they still certainly contain the head.
+  // First bring the last call's candidates up to date. Reuse them if they still certainly contain the head. A `Tally`
+  // holds the inputs of the fork choice, such as the weight of each vote.
   const known = state.candidates
   if (known !== undefined && addNewBlocks(node, known)) {
     const tally = tallyOf(node, known)
@@ -54,21 +48,23 @@ export function bestHead(node: Validator): BlockId {
 /** Moves the base up to a block closer to the head, if that cannot change the result of the fork choice. */
 export function narrowCandidates(node: Validator): void {
   const { state, chain, options } = node
-  const wide = state.candidates
-  const height = chain.ledger.height - epochsAboveBase * options.slotsPerEpoch
-  if (wide === undefined || height <= entryOf(node, wide.base).height) return
+  const current = state.candidates
+  const newBaseHeight = chain.ledger.height - epochsAboveBase * options.slotsPerEpoch
+  if (current === undefined || newBaseHeight <= entryOf(node, current.base).height) return
 
-  const base = present(chain.at(height), 'the chain has a block at each height')
-  const tally = tallyOf(node, wide)
-  // No current candidate has justified a later epoch than the tally's, so neither has one that is now left out.
-  const narrow = candidatesFrom(node, base, tally.justified.epoch)
+  const newBase = present(chain.at(newBaseHeight), 'the chain has a block at each height')
+  const tally = tallyOf(node, current)
+  // `tally.justified` is the latest checkpoint that any current tip has justified. So no tip that is now left out has
+  // justified a later one.
+  const narrowed = candidatesFrom(node, newBase, tally.justified.epoch)
 
-  // The narrower set leaves some tips out. That is safe only once all their votes are counted, because until then such
-  // a tip may yet justify a later checkpoint, and win. The count ends `epochsToCount` epochs after the tip's own.
-  const isCounted = (tip: BlockId): boolean =>
+  // A tip may be left out only once all its votes are counted, because until then it may yet justify a later
+  // checkpoint, and win. The count ends `epochsToCount` epochs after the tip's own.
+  const hasAllVotesCounted = (tip: BlockId): boolean =>
     ownEpochOf(entryOf(node, tip)) + epochsToCount <= epochOf(state.slot, options)
-  const leftOut = tipsOf(wide).filter((tip) => !isCandidate(narrow, tip))
-  if (leftOut.every(isCounted) && containsHead(node, narrow, tallyOf(node, narrow))) state.candidates = narrow
+  const leftOutTips = tipsOf(current).filter((tip) => !isCandidate(narrowed, tip))
+  if (leftOutTips.every(hasAllVotesCounted) && containsHead(node, narrowed, tallyOf(node, narrowed)))
+    state.candidates = narrowed
 }
 
 /** `places` has an entry for each candidate, with its position among them. */
@@ -80,10 +76,11 @@ function isCandidate({ places }: Candidates, id: BlockId): boolean {
  * Collects the base and its descendants. They are stored as "strands", runs of blocks without a fork (`strands.ts`).
  *
  * `justifiedEpoch` is the latest epoch that a branch without the base can have justified. `containsHead` needs it to
- * tell whether such a branch might win. `examined` counts the blocks of `state.open` that have been considered.
+ * tell whether such a branch might win.
  */
 function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number): Candidates {
   const { state, chain } = node
+  // `state.open` lists the blocks that are not final yet, in order of arrival. `examined` counts those considered.
   const candidates = { ...strandsFrom(base), base, justifiedEpoch, examined: state.open.length }
 
   // A block's descendants arrive after it, so the earlier blocks are skipped. `addToStrands` ignores a later block that
@@ -96,7 +93,8 @@ function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number):
 }
 
 /**
- * Adds the blocks that have arrived since the last call. Returns false if one of them does not descend from the base.
+ * Adds the blocks that have arrived since the last call. At the first one that does not descend from the base, it stops
+ * and returns false. The candidates may then be incomplete, and the caller must replace them.
  */
 function addNewBlocks(node: Validator, candidates: Candidates): boolean {
   const { open } = node.state
@@ -119,7 +117,11 @@ function containsHead(node: Validator, candidates: Candidates, tally: Tally): bo
   return lead > 0
 }
 
-/** The weight of the votes for the candidates, minus that of the votes for rival branches. */
+/**
+ * The weight of the votes for the candidates, minus that of the votes for rival branches. `state.latest` has each
+ * validator's latest vote, and `stakes` has its weight. `boost` is extra weight for the current slot's block, if that
+ * arrived on time. It counts like one more vote.
+ */
 function leadOverRivals({ state, chain }: Validator, candidates: Candidates, { stakes, boost }: Tally): number {
   const weights = Object.entries(state.latest).map(([id, { root }]) => ({ root, weight: stakes[id] ?? 0 }))
   if (boost !== undefined) weights.push(boost)
@@ -155,6 +157,7 @@ function search(node: Validator, candidates: Candidates, { tips, justified, stak
   // `heaviestHead` accepts only a branch whose justified checkpoint equals the one at which it starts. So if the base
   // has taken the place of that checkpoint above, it must take its place in the blocks too.
   const blocks = outlineOf(candidates, marked).map(({ id, parent }): VotedBlock => {
+    // For each tip, `tips` has the latest checkpoint that it has justified.
     const justifiedHere = tips.get(id) ?? latestJustified(entryOf(node, id))
     return { id, parent, finalized, justified: isSame(justifiedHere, justified) ? start : justifiedHere }
   })

@@ -18,11 +18,11 @@ import type { RaftState } from './state.ts'
 //     2. Learn how far the lost log can have reached (`through`). `repair.bounded`         no reports to others
 //     3. Get the entries up to there from the leader.             `repair` is undefined    no votes
 //
+// For example, c has lost entries 8 and 9. Its peers a and b report logs of 9 and 10 entries, which completes steps 1
+// and 2 with `through` = 10. Once c has received the entries up to 10 from the leader, it may vote again.
+//
 // The _hard state_ is the term and the vote. `repair.hardState` is only a flag, while the function `hardState` returns
 // those two values for a journal record. `record` writes such a record, and also applies it to `state`.
-//
-// If most members have lost records, there is no leader to repair them. The operator can then allow a _recovery
-// election_ (recovery.ts), in which members under repair take part. `state.votedInRecovery` says that this one has.
 
 /** Whether the member may have acknowledged entries that it no longer has. It neither votes nor starts elections. */
 export function isRepairing(raft: RaftContext): boolean {
@@ -31,8 +31,11 @@ export function isRepairing(raft: RaftContext): boolean {
 
 /**
  * Whether the member may acknowledge a leader's entries. Before step 1 is done it may not, because it might have
- * promised its vote in a later term and forgotten. A vote in a recovery election lifts that restriction, because the
- * term of such an election is later than any forgotten one.
+ * promised its vote in a later term and forgotten.
+ *
+ * There is one exception. If most members have lost records, there is no leader to repair them. The operator can then
+ * allow a _recovery election_ (recovery.ts), in which members under repair take part. The term of such an election is
+ * later than any forgotten one, so a member that has voted in it may acknowledge entries.
  */
 export function mayAcknowledge({ state }: RaftContext): boolean {
   const hasUnknownTerm = state.repair?.hardState === false
@@ -109,8 +112,8 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // The report lists the latest committed membership and all later ones. It is also a promise: if a former member d is
-  // in none of them, the asker does not wait for d's report, and relies on us never to vote for d.
+  // The report lists the _open_ memberships: the latest committed one and all later ones. It is also a promise. If a
+  // former member d is in none of them, the asker does not wait for d's report, and relies on us never to vote for d.
   //
   // To keep that promise after a restart, our journal must say that d's removal is committed. We write that record only
   // if it is missing, so that a member with a full disk can usually still respond.
@@ -119,8 +122,8 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   if (committedMembershipIndex > recordedCommitIndex(state)) persistCommitIndex(raft)
 
   // If this member is under repair too, its lost entries count towards the length.
-  const through = Math.max(lastIndex(state), state.repair?.through ?? 0)
-  env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: through, memberships })
+  const logLength = Math.max(lastIndex(state), state.repair?.through ?? 0)
+  env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: logLength, memberships })
 
   // The asking member may have to see a new entry committed (`learnLossFromLeader`). An idle cluster would never append
   // one, so append a no-op.

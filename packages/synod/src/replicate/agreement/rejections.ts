@@ -16,12 +16,13 @@ interface RejectionsParts {
   readonly signals: Signals
 }
 
-/** How often `OutcomeGuard.maintain` is called while the guard has a file to sync, or waits for a verdict. */
+/** How often the guard's `maintain` is called, which syncs its file of outcomes, and ends a wait that is overdue. */
 const maintainEveryMs = 100
 
 /**
  * When `apply` throws, the command is rejected. Members with different code may disagree about that, so they vote on it
- * through the log. The `OutcomeGuard` counts the votes, but it is synchronous and cannot send anything.
+ * through the log. The result of a vote is the command's _verdict_: `rejected` or `applied`. The `OutcomeGuard` counts
+ * the votes, but it is synchronous and cannot send anything.
  *
  * This class does the asynchronous part: it sends the guard's votes, calls its periodic maintenance, and lets a caller
  * wait until a rejection is final.
@@ -55,6 +56,8 @@ export class Rejections {
     const { member, guard } = this.parts
     await member.waitFor(() => guard.verdictOn(thrown) !== 'pending' || this.hasOldVoter, until)
 
+    // This may still be `pending`. It is `unknown` if a snapshot has covered the command, so that this member may never
+    // see the votes.
     const verdict = guard.verdictOn(thrown)
     if (verdict === 'rejected') return true
 

@@ -23,6 +23,7 @@ interface ProposerParts {
     LocalMember,
     'self' | 'status' | 'incarnation' | 'now' | 'enter' | 'alarm' | 'submit' | 'refusal' | 'explained'
   >
+  /** `machine.rules` says which features the cluster has turned on. It is not the same as a command's own rules. */
   readonly machine: Pick<MachineState, 'rules' | 'version' | 'isSupported'>
   readonly execution: Pick<ExecutionChoice, 'current'>
   /** Says whether the replica serves calls at the moment. */
@@ -82,6 +83,7 @@ export class Proposer {
   private readonly inFlight = new CommandsInFlight()
   /** Attempts that have failed inside the member. `advance` retries them outside it. */
   private readonly failures: (readonly [NumberedCommand, Failure])[] = []
+  /** Undefined until a session has been opened through the log, and again after it has expired. */
   private session: Session | undefined
   private isOpening = false
   /**
@@ -272,6 +274,7 @@ export class Proposer {
     const { machine, clock, execution, keyRetention } = this.parts
     const { proposal, session, sequence } = numbered
     const { text, client } = proposal
+    // These two flags from `rulesFor` are only passed on. `CommandRules` explains them.
     const { isStrict, isAmongDialects } = numbered.rules
 
     // `lowest` tells the members that they may forget the outcomes of this session's earlier commands.
@@ -286,7 +289,14 @@ export class Proposer {
     )
   }
 
-  /** Called inside the member. `outcome` is undefined if the session has expired. */
+  /**
+   * Called inside the member. `outcome` is undefined if the session has expired. Otherwise its type says what happened:
+   *
+   * - `answer`: The command was applied, and has returned a result.
+   * - `thrown`: The user's `apply` has thrown an error.
+   * - `refused`: The command did not run, for example because its idempotency key was used for another command.
+   * - `forgotten`: The command was applied, but its result was too long to keep.
+   */
   applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
     const { proposal } = numbered
     this.retire(numbered)

@@ -32,10 +32,10 @@ export class VirtualLink {
   /** How many frames were sent over it. */
   sent = 0
   /**
-   * How many handshakes were accepted over this link. A change of the count shows that there is a new connection.
+   * How many handshakes were accepted over this link. When the news of a closed connection arrives, the simulator
+   * ignores it if this count has grown meanwhile, because a newer connection has then replaced that one.
    *
-   * Runs from older replay files never increase it. The world counts only handshakes that have the field
-   * `Hello.lastSeen`, which those runs do not send.
+   * In runs from older replay files, the count stays 0, so that they repeat exactly.
    */
   handshakes = 0
   /** @internal How often its connections were reset. */
@@ -169,7 +169,8 @@ export class VirtualLink {
 function withFlippedBit(frame: Uint8Array, frameNumber: number): Uint8Array {
   const copy = frame.slice()
 
-  // Seed a generator with only the frame's number and length, so that a replay flips the same bit.
+  // Seed a generator with only the frame's number and length, so that a replay flips the same bit. The four fields are
+  // the state of an xorshift generator, for which any values will do unless all are 0.
   const stream: RandomState = { x: frameNumber, y: 1, z: 2, w: frame.length | 1 }
   const bitIndex = choose(stream, 8 * copy.length)
 

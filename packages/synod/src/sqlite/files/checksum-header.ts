@@ -1,5 +1,9 @@
-// How a database file stores the checksum of its pages, in two fields of SQLite's header. `user_version` holds the sum.
-// That is updated only after each commit, so `application_id` says whether it covers the last one.
+// SQLite has no checksums on its pages, so Synod keeps the sum of the pages' hashes in the database file's header. It
+// uses the two 32-bit fields that SQLite leaves to applications: `user_version` and `application_id`.
+//
+// `user_version` holds the sum. Which pages a commit writes is known only afterwards, so each commit is followed by a
+// second one that stores the new sum. A crash may come between the two. `application_id` therefore holds one of two
+// marks, which says whether the second commit has happened.
 
 /** The `application_id` ("Synd") if `user_version` has the sum of the last commit. */
 export const sumIsCurrent = 0x53796e64

@@ -27,8 +27,7 @@ const markerPattern = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
  * This dialect, which is Drizzle's generator of SQL, handles a statement in two stages:
  *
  * 1. Drizzle calls the overridden methods to build SQL in which a pending column is never written, and reads as its
- *    default. For reading, this class replaces the "casing cache", in which Drizzle looks up each column's name. For a
- *    pending column, the replacement returns a numbered marker, and `sqlToQuery` substitutes the default for it.
+ *    default.
  * 2. When the statement is prepared, the code that has created this dialect calls `asExpressions`, `untilSwitch` and,
  *    in a command, `hidingPending`.
  *
@@ -65,6 +64,9 @@ export class RolloutDialect extends SQLiteSyncDialect {
     this.pending = pending
     this.names = new CasingCache(casing)
 
+    // Drizzle looks up each column's name in a "casing cache", and quotes the result. So a lookup cannot return a
+    // default directly. For a pending column, it stores the default in `defaults`, and returns a marker with its index.
+    // Once Drizzle has generated the whole text, `sqlToQuery` replaces each marker with its default.
     const getColumnCasing = (column: Column): string => {
       const defaultSql = this.defaultIfPending(column)
       if (defaultSql === undefined) return this.names.getColumnCasing(column)
@@ -106,7 +108,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const query = super.sqlToQuery(given)
     // `coalesce(…, NULL)` does not change the value. It keeps a default such as 1 from being a bare integer, which in
     // ORDER BY would mean the position of a column.
-    const text = query.sql.replaceAll(markerPattern, (_, at) => `coalesce(${this.defaults[Number(at)]}, NULL)`)
+    const text = query.sql.replaceAll(markerPattern, (_, index) => `coalesce(${this.defaults[Number(index)]}, NULL)`)
     return { ...query, sql: text }
   }
 
@@ -114,8 +116,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const table = this.withoutPending(config.table)
     if (table === config.table || Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
 
-    // This is an INSERT … SELECT, whose query also yields values for the pending columns. To drop those, wrap the query
-    // in a WITH clause that names all its columns, and select only the existing ones from that.
+    // This is an INSERT … SELECT, whose query also yields values for the pending columns. To drop those, wrap the
+    // query in a WITH clause that names all its columns, and select only the existing ones. If `tag` is pending:
+    //
+    //     with selected_rows("id", "tag") as (<the query>) select "id" from selected_rows where true
     const namesOf = (owner: SQLiteTable): SQL =>
       sql.join(
         writableColumns(owner).map(([key]) => sql.identifier(key)),
@@ -138,7 +142,8 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const hasLostAllAssignments = assignments.queryChunks.length === 0 && setsPending
     if (!hasLostAllAssignments) return assignments
 
-    // Assign one existing column to itself, which changes nothing.
+    // Assign the last existing column to itself, which changes nothing. In an `UpdateSet`, `{ title: jobs.title }`
+    // means "set title to the value of the column title".
     const selfAssignment = Object.fromEntries(writableColumns(existing).slice(-1))
     return super.buildUpdateSet(existing, selfAssignment)
   }

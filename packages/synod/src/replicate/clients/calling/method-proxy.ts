@@ -5,7 +5,9 @@ import type { Intent } from './call.ts'
 import { valueLengthMax, writeValue } from '../messages.ts'
 import type { Transport } from './transport.ts'
 
-// The objects behind a client's `commands` and `queries`, which turn each method call into a call of the transport.
+// The objects behind a client's `commands` and `queries`. They turn a call such as `commands.add(5, { key: 'k' })` into
+// two parts for the transport, which sends them to a member: the encoded input 5, and an _intent_ that says what to do
+// with it, here `{ type: 'command', name: 'add', key: 'k' }`.
 
 /** Describes a call of a command, apart from its input. Throws `Rejected` if its idempotency key is invalid. */
 export function commandIntent(name: string, options: CommandOptions | undefined): Intent {
@@ -28,15 +30,18 @@ type CommandOrReadOptions = CommandOptions & ReadOptions
 /**
  * Returns the object behind `commands` or `queries`. A client has only the machine's type, and does not know its names
  * at run time. So the object has a method for every name, and the member rejects a name that is not declared.
+ *
+ * `optionRules` says which options a call may have, and which values are valid for each.
  */
 export function methodProxy(
   transport: Transport,
-  rules: Readonly<Record<string, Rule>>,
+  optionRules: Readonly<Record<string, Rule>>,
   intentOf: (name: string, options: CommandOrReadOptions | undefined) => Intent,
 ): object {
-  const method = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
+  // The checks run inside the promise, so an invalid call rejects instead of throwing.
+  const methodNamed = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
     new Promise((resolve, reject) => {
-      checkCall(name, options, rules)
+      checkCall(name, options, optionRules)
       const text = writeValue(input, 'input')
       if (text.length > valueLengthMax)
         throw new Rejected(`the input of ${name} exceeds ${valueLengthMax / 2 ** 20} MiB`, { code: 'too-large' })
@@ -49,6 +54,6 @@ export function methodProxy(
   const isMethodName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= nameLengthMax
   return new Proxy(
     {},
-    { get: (_, name) => (typeof name === 'string' && isMethodName(name) ? method(name) : undefined) },
+    { get: (_, name) => (typeof name === 'string' && isMethodName(name) ? methodNamed(name) : undefined) },
   )
 }
