@@ -69,7 +69,8 @@ const ended: ApplyStage = { type: 'ended' }
  * `accept` takes the first step of 7, and puts 8 in the backlog. A millisecond later, `proceed` takes the second step.
  * The stage is then `idle` again, so `proceed` goes on to apply 8.
  *
- * A _tick_ is one turn of the event loop. The _host_ is the program that runs the member, and `core.hooks` calls it.
+ * A _tick_ is one turn of the event loop. A _time slice_ is how long the state machine may run before the loop pauses
+ * for other work, and `core.applyTime` measures it. `core.hooks` calls the _host_, the program that runs the member.
  *
  * Any call into the state machine may halt the member. That is why the code so often checks `state.runsEngine`, which
  * is false from then on.
@@ -124,6 +125,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** Takes the outputs of one call into the engine. */
   accept(outputs: readonly Output[]): void {
     if (this.shouldAcknowledgeFirst(outputs)) {
+      // `effects` counts the journal's records. The wait ends once as many are `durable` as are `appended` now.
       this.waitIn({ type: 'awaitingSync', records: this.core.effects.appended }, syncWaitMax)
     }
     this.carryOutAll(outputs)
@@ -155,7 +157,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     this.proceed()
   }
 
-  /** Carries out the outputs while the stage is `idle`. The rest go to the backlog, which `readable` usually skips. */
+  /** Carries out the outputs while the stage is `idle`, and puts the rest in the backlog. */
   private carryOutAll(outputs: readonly Output[]): void {
     const { state } = this.core
     for (const output of outputs) {

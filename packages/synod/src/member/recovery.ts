@@ -31,24 +31,25 @@ const reportWaitTimeouts = 10
  * Decides when a cluster should recover from a _reverted majority_: most voters have lost records, for example because
  * their volumes were restored from older copies. This class is used only with the option `acceptRevertedMajority`.
  *
+ * The cluster recovers through a _recovery election_, which needs every voter, and picks the best log that is left.
+ * Terms are divided into large ranges, called _generations_, and such an election uses the first term of the next one.
+ * So the term of an entry shows whether it was written before or after the recovery.
+ *
  * While there is no leader, members tell each other what they have left of the log. Several times per election timeout,
- * `check` draws a `Finding` from these reports, and sets the consensus engine's `RecoveryStage` accordingly:
+ * `check` draws a `Finding` from these reports. It then gives the consensus engine a _stage_, which says which
+ * elections this member may start:
  *
- * | finding                                | stage     | elections that this member starts |
- * |----------------------------------------|-----------|-----------------------------------|
- * | `incomplete` or `reverted`, at first   | `waiting` | none                              |
- * | `intact`, or `incomplete` after a wait | `allowed` | ordinary ones                     |
- * | `reverted`, once confirmed             | `due`     | only recovery elections           |
- * | `forked`                               | undefined | ordinary ones                     |
+ * | finding                                 | stage     | elections that this member starts |
+ * |-----------------------------------------|-----------|-----------------------------------|
+ * | `intact`                                | `allowed` | ordinary ones                     |
+ * | `incomplete`, while waiting for reports | `waiting` | none                              |
+ * | `incomplete`, after that wait           | `allowed` | ordinary ones                     |
+ * | `reverted`, not confirmed yet           | `waiting` | none                              |
+ * | `reverted`, confirmed                   | `due`     | only recovery elections           |
+ * | `forked`                                | undefined | ordinary ones                     |
  *
- * The member votes in a peer's recovery election unless the stage is undefined. After an unfinished recovery, the wait
- * of `incomplete` has no time limit.
- *
- * A _recovery election_ needs every voter, and picks the best log that is left.
- *
- * Terms are divided into large ranges, called _generations_, and a recovery election uses the first term of the next
- * one. So the term of an entry shows whether it was written before or after the recovery. "A reverted majority" in
- * Raft's README explains why all this is safe.
+ * The member votes in a peer's recovery election unless the stage is undefined. "A reverted majority" in Raft's README
+ * explains why all this is safe.
  */
 export class Recovery {
   private readonly core: Core
@@ -63,8 +64,8 @@ export class Recovery {
   /** Until this time, ordinary elections wait for missing reports. */
   private waitForReportsUntil: Milliseconds = 0
   /**
-   * The generation of this member's last committed entry, whose index the engine's status and the reports call
-   * `decided`. `isInUnfinishedRecovery` updates it when necessary.
+   * The generation of this member's last committed entry, as cached by `isInUnfinishedRecovery`. The engine's status
+   * and the reports call the commit index `decided`.
    */
   private decidedGeneration = 0
 
@@ -145,6 +146,7 @@ export class Recovery {
     const { status, options } = this.core
     const report: LogReport = {
       type: 'logReport',
+      // True if this member knows that it has lost records.
       isRepairing: status.repairing,
       lastIndex: status.lastIndex,
       decided: status.decided,

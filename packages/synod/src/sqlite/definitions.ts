@@ -16,12 +16,16 @@ export interface Definition {
   readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
 }
 
-/** For each version that runs a later version's code, returns the columns that it still lacks. */
+/**
+ * For each version that runs a later version's code, returns the columns that its tables still lack, with their
+ * defaults. For example, if migration 3 adds `users.email` and its code runs on version 2, that column is pending in 2.
+ */
 export function pendingByVersion(
   migrations: readonly string[],
   definitions: readonly Definition[],
 ): Map<number, PendingColumns> {
   const columnsAt = (version: number): Column[] => {
+    // `previewOf` returns an empty database in memory, with the schema of that version.
     const { db } = previewOf(migrations.slice(0, version), version)
     const columns = allColumnsOf(db)
     db.close()

@@ -14,6 +14,7 @@ import { readLinearizable } from '../reads.ts'
 import { propose, WriteCall } from '../writes.ts'
 import { askForTime } from './lease-time.ts'
 
+/** The parts of the server that these handlers use. `access` checks permissions, and `lessor` times the leases. */
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'lessor' | 'deletions'>
 
 // The handlers of etcdserverpb.Lease, except for the stream in keep-alive.ts. Clients attach keys to a lease, and the
@@ -42,7 +43,9 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
   const id = readLeaseId(new RequestReader(message))
-  // Revoking a lease deletes its keys, and the deletion of very many keys is reported once it has been applied.
+
+  // Revoking a lease deletes its keys. If there are many, `reportIfLarge` is a callback that logs a warning once the
+  // revocation is applied. `WriteCall` receives the result, passes it to that callback, and responds to the client.
   const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
   const reportIfLarge = etcd.deletions.trackRevocation(call, keyCount, message)
   etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, reportIfLarge))
@@ -116,6 +119,7 @@ function* respondWithLeases(etcd: Parts, call: Unary): Steps<void> {
   response.respond(call)
 }
 
+/** Starts a response with etcd's header. Each later `add` appends further encoded fields to the same message. */
 function beginResponse({ responses, member }: Parts): ResponseParts {
   const response = new ResponseParts(responses.out)
   response.add(() => responses.writeHeader(member.store.revision))

@@ -7,8 +7,14 @@ import { scenarioHost } from '../os/speeds.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// The workloads of `synod simulate server` that write keys. `trial.call` makes a call, and returns its result or,
-// instead of throwing, its failure. `think` pauses for a random time.
+// The workloads of `synod simulate server` that write keys. A _trial_ is the run of one seed, and holds what its
+// workloads share:
+//
+// - `trial.connect` creates a client. Its optional arguments are the user, such as `root`, and the member to try first.
+// - `trial.call` makes a call, and returns its result or, instead of throwing, its failure.
+// - `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+//
+// `think` pauses for a random time.
 
 const keys = ['kv/a', 'kv/b', 'kv/c']
 

@@ -107,6 +107,7 @@ export class Process {
    * deferred callback that has begun may finish, together with its promise reactions, although others are still queued.
    * Suppose that the callbacks A and B became due during a pause:
    *
+   *     moment                                         canRun
    *     the pause has ended, and A and B are queued    false
    *     A or its promise reactions are running         true
    *     another process runs before B                  false
@@ -121,6 +122,7 @@ export class Process {
 
   private call(callback: () => void, scope: AsyncResource): void {
     this.ownCallbackNumber = ++this.loop.callbacks
+    // Switch the real `process.exitCode` to this process's value.
     useExitCodeOf(this)
 
     try {

@@ -16,7 +16,10 @@ import { withThreads, type SimulateEnvironment } from './worker-threads.ts'
 // `synod simulate --artefact FILE`: reads a replay file (an "artefact"), finds its protocol, validates its plan, and
 // runs that plan again.
 
-/** Replays the file, and returns the exit code. `target` is the protocol that the user has named, if any. */
+/**
+ * Replays the file, and returns the exit code. `target` is the protocol that the user has named, if any: the name of a
+ * built-in one, or the path of a source file with their own.
+ */
 export async function replayFile(
   file: string,
   target: string | undefined,
@@ -36,6 +39,8 @@ export async function replayFile(
     throw new UsageError(`${file} is a replay file for ${recordedName}, not for ${protocol.name}`)
   checkArtefactPlan(file, artefact, protocol, target)
 
+  // The run happens on a worker thread, and `interruption` reports Ctrl-C. A scenario would fix parts of the plans that
+  // are drawn from seeds. None is needed, because the file has the whole plan: its nodes, faults and requests.
   const noScenario = {}
   const threadCount = 1
   return withThreads(environment, protocol, noScenario, threadCount, async ([thread], interruption) =>
@@ -94,6 +99,7 @@ function replayModelCheckerFile(
   target: string | undefined,
   options: SimulateOptions,
 ): Promise<number> {
+  // The user has passed the source of their own protocol, so the model comes from there.
   if (target !== undefined && isFile(target)) return replayExploration(file, { ...options, protocol: target }, text)
 
   const { model } = explorationIn(file, text)

@@ -129,6 +129,7 @@ export class ChainReader {
 
   /** Builds and checks the loose segments, and updates the results: `tree`, `segments` and `waitingBlocks`. */
   finish(): void {
+    // If the options give the very first block's height, a loose segment with that block counts its heights from there.
     const loose = this.loose.rebuild({ hash: this.firstHash, height: this.options.height })
 
     this.segments = [...this.anchored, ...loose]
@@ -159,6 +160,8 @@ export class ChainReader {
       hashes.flatMap((hash) => {
         const header = tree.find(hash)
         if (header === undefined) return []
+        // A fork can be within a segment, or be a whole loose segment: of two with the same missing parent, the one
+        // with less work `isFork`.
         return { tree, header, isOnBestChain: !this.loose.isFork(tree) && tree.isOnBestChain(header) }
       }),
     )
@@ -188,11 +191,12 @@ export class ChainReader {
       }
 
       // This entry is a bare header. `firstHeight` is set only if the file begins with empty slots, which reveal the
-      // height of its first header. `withPosition` adds the place in the file to any error.
+      // height of its first header.
       const segment =
         lastHeader === undefined
           ? this.segmentFor(header, { height: firstHeight, position, isAfterGap: firstHeight !== undefined })
           : this.segmentAfter(lastHeader, header, position)
+      // `add` validates the header, and `withPosition` adds the place in the file to any error.
       const { height } = withPosition(position, () => segment.add(header))
       lastHeader = { offset, segment, height }
     }

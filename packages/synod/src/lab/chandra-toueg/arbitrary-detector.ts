@@ -15,7 +15,8 @@ export class ArbitraryDetector extends Subprotocol<DetectorState> implements Fai
   private readonly coordinator: () => NodeId
 
   /**
-   * `place` returns the part of the node's state in which the detector keeps its own, and which becomes `this.state`.
+   * The detector's state is stored inside the node's. `place` returns that part, and the base class offers it as
+   * `this.state`. `coordinator` returns the node that leads the current round of the consensus.
    */
   constructor(env: SubprotocolEnvironment<DetectorMessage>, place: () => DetectorState, coordinator: () => NodeId) {
     super(place)
@@ -32,6 +33,7 @@ export class ArbitraryDetector extends Subprotocol<DetectorState> implements Fai
   }
 
   start(): void {
+    // The two numbers are the shortest and the longest delay. They do not matter, because the model has no clock.
     this.env.setTimer(suspicionTimer, 0, 0)
   }
 

@@ -61,6 +61,9 @@ function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: 
 
   // A producer must not confirm a height twice. Each of its earlier blocks has confirmed its own height. So if it has a
   // block at height 7, say, then its next block on this branch may confirm only from height 8 on.
+  //
+  // `blocksOfSchedule` returns the parent and its ancestors above the given height, and leaves out those that were made
+  // under an earlier schedule.
   const earlierBlocksInRange = blocksOfSchedule(state, parent, confirmsFrom - 1)
   const confirmsAgain = earlierBlocksInRange.some(({ block }) => block.producer === producer)
   return confirmsAgain ? `confirms height ${confirmsFrom} again` : undefined

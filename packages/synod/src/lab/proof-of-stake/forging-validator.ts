@@ -34,6 +34,7 @@ export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
     const { env, state, chain } = this
     const isJustProduced = block.producer === env.self && block.slot === state.slot && block.parent === chain.head
+    // `choose(n)` draws a random integer below n.
     const isReplaced = isJustProduced && env.choose(4) !== 0
     if (!isReplaced) return super.take(block)
 
@@ -71,6 +72,7 @@ export class ForgingValidator extends SimulatedValidator {
    */
   private forgeriesOf(block: Block): Block[] {
     const { state, env } = this
+    // A correctly signed payment from this validator to the node with index 0.
     const payment = paymentOf(this, env, { to: 0, amount: 1 })
 
     // A seal is a block's ID and signature. Evidence of equivocation needs two different, genuine seals.
@@ -125,6 +127,7 @@ export class ForgingValidator extends SimulatedValidator {
     return proofOfStakeBlocks.sign(genesisIdOf(this), content, this.env)
   }
 
+  /** Sends the block to all others. `wanted` makes a receiver that cannot connect it ask for its ancestors. */
   private publish(block: Block): void {
     tellOthers(this, { type: 'blocks', blocks: [block], wanted: block.id })
   }

@@ -22,8 +22,8 @@ export interface CommandKey {
   /** A hash of the request, by which a key that is reused for another command is noticed. */
   readonly fingerprint: number
   /**
-   * The proposer's clock, against which the expiry of stored keys is judged. The key carries it, because the log has no
-   * time for the commands of a machine without a version.
+   * The time at which the command was proposed, on the proposing member's clock. Stored keys expire by this time. It is
+   * part of the key because not every command has a time in the log: those of an unversioned machine have none.
    */
   readonly time: number
   /** The proposer's setting, in milliseconds. It has no effect under the rule `sharedKeyRetention`. */
@@ -92,7 +92,7 @@ export class Keys {
     return this.byUse.size + this.byExpiry.size
   }
 
-  /** The space that the keys take, which is limited to `lengthMax`. */
+  /** The total length of the texts (`pages`) in which the tables store their rows. It is limited to `lengthMax`. */
   get length(): number {
     return this.byUse.pages.length + this.byExpiry.pages.length
   }
@@ -136,6 +136,8 @@ export class Keys {
     // A Byzantine proposer could lie about the fingerprint, so there each member hashes the command itself.
     const value = identityOf(fingerprint, command, this.isByzantine)
     const unchecked = outcomeText(outcome)
+
+    // The row's time is capped at `clockMax`, the latest time that a `Date` can represent.
     if (rules.sharedKeyRetention) {
       // The other table may still have an expired row for this key.
       this.byExpiry.delete(name)

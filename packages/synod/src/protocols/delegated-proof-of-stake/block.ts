@@ -28,7 +28,12 @@ export interface BlockContent extends SlotContent, Fields {}
 
 export interface Block extends SignedBlock, Fields {}
 
-/** Signs, encodes and decodes delegated proof-of-stake blocks. */
+/**
+ * Signs, encodes and decodes delegated proof-of-stake blocks. `signedBlocks` handles the fields that all signed blocks
+ * have, so only this protocol's own appear here.
+ *
+ * Each `least…Bytes` is a minimum encoded size. With it, a reader rejects a list that claims more items than can fit.
+ */
 export const delegatedProofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
   write: ({ confirmsFrom, choices, equivocations }, out) => {
     out.u53(confirmsFrom)

@@ -40,16 +40,17 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
   state.role = 'follower'
   state.leader = leader
 
-  // Forget everything that was collected for an election.
+  // Forget everything that an election has collected: the votes of the canvass that precedes it, the promises, the
+  // accepted values that those have reported (`adopted`), and the highest slot that they have reported as decided.
   state.votes = {}
   state.promises = {}
   state.adopted = {}
   state.mustLearnThrough = 0
   if (leader === undefined) state.heardFromLeader = false
 
-  // A follower has only one request for missing slots open at a time, and doubles its timeout with each retry
-  // (`learnBackoff`). An election may require this member to ask another peer for slots. So cancel a request that has
-  // backed off, or the election would have to wait for that long timeout.
+  // A follower fetches the decided slots that it lacks with one request at a time (`learning`). Each retry doubles the
+  // request's timeout (`learnBackoff`). Cancel a request that has been retried: an election may need slots from another
+  // peer, and would otherwise have to wait for that long timeout.
   if (state.learnBackoff !== undefined) {
     state.learnBackoff = undefined
     state.learning = false
@@ -58,7 +59,8 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
 
   if (!wasLeader) return
 
-  // Drop what only a leader has: its timers, its view of the followers, its undecided proposals and its reads.
+  // Drop what only a leader has: its timers, its view of the followers (`progress`), its undecided proposals (`open`)
+  // and their size, any transfer of leadership, and its reads.
   env.clearTimer('heartbeat')
   env.clearTimer('transfer')
   state.progress = {}
@@ -75,8 +77,8 @@ export function promise(paxos: MultiPaxosContext, ballot: Ballot): void {
   assert(!isLower(ballot, state.promised), 'an acceptor never goes back to a lower ballot')
 
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
-  // A new promise needs a journal record. A record of the type `hard` holds nothing but the `hardState`, which is the
-  // promised ballot and the last decided slot.
+  // `record` both updates `state.promised` and appends to the journal. A record of the type `hard` holds nothing but
+  // the `hardState`, which is the promised ballot and the last decided slot.
   if (!isSame(ballot, state.promised)) record(paxos, { type: 'hard', ...hardState(state), promised: ballot })
 }
 

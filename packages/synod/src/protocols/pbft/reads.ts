@@ -14,14 +14,15 @@ import { decidedOf, type PbftState, type PendingRead } from './state.ts'
 // ordered requests (arXiv 2107.11144).
 //
 // Up to f replicas may be faulty. A "configuration" is a numbered period with one set of voters. Each waiting read has
-// `answers`, the sequence number with which each replica has responded.
+// `answers`, the sequence number with which each replica has responded. `sendAhead` sends a message without waiting for
+// the disk, and `env.readable` tells the member that it may serve a read once it has applied the given index.
 
 /** Starts a read: notes this replica's own response, and asks the others for theirs. Always returns true. */
 export function read(pbft: PbftContext, id: ReadId): boolean {
   const { state, env } = pbft
   const { configuration } = state
   const answers = mayRespond(pbft, configuration) ? { [env.self]: committedOf(state) } : {}
-  // `request` will be the number of the next request that this replica signs, whose decision also completes the read.
+  // `request` is filled in when this replica next signs a request, for use in `answerReadsBefore`.
   state.reads.push({ id, answers, request: undefined })
   sendAheadToOthers(pbft, { type: 'askCommitted', id, configuration })
   return true

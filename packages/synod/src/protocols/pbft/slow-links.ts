@@ -55,7 +55,10 @@ export function graceIntervals(pbft: PbftContext, request: Request): number {
   return Math.max(2 * distanceIntervals(pbft, request), transferIntervals(pbft, request))
 }
 
-/** Whether a request may be sent again now. A large one must wait until the link is no longer carrying earlier data. */
+/**
+ * Whether a request may be sent again now. A large one, of more than `smallResponseBytes` (4 KiB), must wait while
+ * earlier bulk messages are on their way to that peer (`isInTransit`), because it would only queue behind them.
+ */
 export function mayResend({ env }: PbftContext, to: NodeId, request: Request): boolean {
   return request.command.bytes.length <= smallResponseBytes || !isInTransit(env, to)
 }
@@ -76,8 +79,8 @@ export function isResponseInTransit({ state, env, options }: PbftContext, to: No
   const isCongested = backlog > roundTrip + options.viewChangeTimeout / 2
   if (isCongested) return true
 
-  // Otherwise, ignore only a fetch for something that a recent large response has covered, while the link is still
-  // busy.
+  // Otherwise, ignore the fetch only if the link is still busy, and `rememberLargeResponse` has recorded a response
+  // that covers this sequence number.
   const wasRecentlySent = sequence <= (state.largeResponses?.[to]?.through ?? 0)
   return wasRecentlySent && isInTransit(env, to)
 }

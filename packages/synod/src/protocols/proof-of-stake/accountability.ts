@@ -10,6 +10,10 @@
 //
 //     3 × (guilty stake) + 2 × (innocent stake that leaked on one branch + that leaked on the other) ≥ T.
 //
+// To see why, call the guilty stake G, and the two leaks L1 and L2. The voters on the two branches together need at
+// least ⅔ (T − L1) + ⅔ (T − L2). They have at most T + G, because only the guilty count twice. Rearranging gives the
+// inequality above.
+//
 // For example, four validators have 30 each, so T is 120. Suppose that a partition separates two of them from the other
 // two, and that nobody is guilty. Each side has 60, which is two thirds once the absent validators have leaked 30. So
 // both sides can finalize, and the promise holds: 3 × 0 + 2 × (30 + 30) ≥ 120.
@@ -94,8 +98,10 @@ function entryIn({ tree }: ProofOfStakeState, id: BlockId): TreeEntry<Block, Bra
 }
 
 /**
- * Finds out how `finalEntry` was finalized. Votes are carried by later blocks, so this looks for the earliest block
- * whose branch has enough of them. If there is none, it returns the final block alone with its own stakes, so that no
+ * Finds out how `finalEntry` was finalized. An entry is a block together with the state of its branch after it.
+ *
+ * Votes are carried by later blocks. So this tries those in the order in which they joined the node's tree (`arrival`),
+ * until one's branch has enough votes. If none has, it returns the final block alone with its own stakes, so that no
  * later votes or leaks can excuse a conflict.
  */
 function finalizingBranch(
@@ -106,9 +112,11 @@ function finalizingBranch(
   const later = Object.values(state.tree.entries).filter(({ height }) => height > finalEntry.height)
 
   for (const entry of later.toSorted((a, b) => a.arrival - b.arrival)) {
+    // Time is divided into epochs. `checkpoints` names the epoch before the entry's, and then its own.
+    const [, { epoch: ownEpoch }] = entry.checkpoints
+
     // Votes are counted when an epoch ends, so `branchIn` advances the entry's branch to the current epoch. Two epochs
     // after the entry's own, all its votes have been counted. Going further would only add leaks that played no part.
-    const [, { epoch: ownEpoch }] = entry.checkpoints
     const epoch = Math.min(epochOf(state.slot, options), ownEpoch + 2)
     const { finalized, stakes } = branchIn(epoch, entry, entry.block.id, options)
     const finalizedHeight = entryIn(state, finalized.root).height

@@ -1,5 +1,6 @@
 /**
- * Lists, retries and drops the timers that do not fire, for `Replicated` and for `synod replicate timers`.
+ * A _timer_ is a command that was scheduled, under a name, to run at a later time. This file lists, retries and drops
+ * the timers that do not fire, for `Replicated` and for `synod replicate timers`.
  *
  * @module
  */
@@ -82,8 +83,8 @@ export async function changeTimers(
   const failure = await reads.untilLinearizable()
   if (failure !== undefined) throw failure
 
-  // Propose nothing if no timer is affected. This also protects the clusters that would not accept the operation, those
-  // with PBFT or a low cluster level: they never have failed or waiting timers.
+  // Propose nothing if no timer is affected. A cluster with PBFT, or one whose Synod upgrade is not finalized far
+  // enough, would not accept the operation. It never has failed or waiting timers, so it always returns here.
   const change = { type, names: [...new Set(names)] }
   if (machine.state.system.timers.affectedBy(change).length === 0) return []
 

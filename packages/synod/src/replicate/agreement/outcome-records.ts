@@ -1,6 +1,7 @@
 /**
- * The format of the file in which a member records which commands it has applied and which it has rejected. After a
- * magic string and a version, the file has these records:
+ * The format of the file in which a member remembers the outcomes of the commands that a restart may replay. The file
+ * covers one range of commands, and lists only those that were _rejected_, because the user's code threw an error. All
+ * others in the range were applied. After a magic string and a version, it has these records:
  *
  *     HeadRecord, RejectionRecord, RejectionRecord, ..., ProgressRecord
  *
@@ -19,8 +20,8 @@ const version = 1
 const recordHeaderBytes = 8
 
 /**
- * The member's disk ID, and checksums of the user's code. Commands are numbered in order, and the file covers those
- * above the number `after`.
+ * Commands are numbered in order, and the file covers those above the number `after`. `disk` is the ID of the member to
+ * which the outcomes belong. `code` has checksums of the user's code that has last applied new commands here.
  */
 type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
 /** One rejected command, with the error that `apply` has thrown. */

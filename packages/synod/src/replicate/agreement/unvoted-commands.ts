@@ -4,8 +4,11 @@ import type { Verdict } from './verdicts.ts'
 const votesPerNoteMax = 10_000
 
 /**
- * If `apply` throws on some member, the members vote through the log on whether that command is rejected. This class
- * holds the numbers of the commands on which this member may still have to vote, and collects its votes into notes.
+ * If `apply` throws on some member, the members vote on whether that command is rejected. A member sends its votes by
+ * putting a _note_ into the log, which lists the commands that it has applied and those that it has rejected.
+ *
+ * This class holds the commands on which this member may still have to vote, and builds those notes. A command is
+ * identified by its number, which counts all commands in log order.
  */
 export class UnvotedCommands {
   private readonly commands = new Set<number>()

@@ -11,8 +11,11 @@ import { nativeChecksum, ReadOnlyDisk } from '../../runtime/index.ts'
 export type StoppedMember = Identity & { readonly protocol: EngineName }
 
 /**
- * A recovery must not change the member's directory. The machine's storage writes to its files during the replay, so
- * the replay works on copies. Files that match this pattern do not belong to the storage, and need not be copied.
+ * Matches the names that certainly do not belong to the machine's storage:
+ *
+ * - hidden files such as the lock, and the file system's `lost+found`;
+ * - the member's journal, and its full and incremental snapshots;
+ * - the states that were set aside when the member diverged from its peers, or before a repair.
  */
 const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
@@ -26,7 +29,12 @@ export async function memberIn(data: string): Promise<StoppedMember> {
   return { ...identity, protocol: identity.protocol }
 }
 
-/** Copies the files that may belong to the machine's storage. Skips `except`, which is the scratch directory. */
+/**
+ * Copies the files in which the user's state machine may keep its state (its _storage_), such as an SQLite database.
+ * A recovery replays the log on these copies, because it must not change the member's directory.
+ *
+ * `except` is the scratch directory that contains `to`. It may be inside `from`, and must not be copied into itself.
+ */
 export async function copyStorageFiles(from: string, to: string, except: string): Promise<void> {
   await mkdir(to)
   for (const entry of await readdir(from, { withFileTypes: true })) {

@@ -62,10 +62,13 @@ function isClientMessage(head: Head): boolean {
 }
 
 /**
- * A client numbers its commands, so that one that it repeats is applied only once. `sequence` is this command's number,
- * and `lowest` that of the oldest command for which the client still waits. They must be less than `sequenceWindow`
- * apart. `key` is an idempotency key. `since` promises that this command is not among the cluster's first `since`
- * commands.
+ * Most of these fields let the cluster apply a repeated command only once:
+ *
+ * - `sequence` is the client's number for this command, and `lowest` that of the oldest one for which it still waits.
+ * - `since` promises that this command is not among the first `since` commands that the cluster has applied.
+ * - `key` is the caller's idempotency key, if any.
+ *
+ * `timeLeft` is for how many more milliseconds the client waits. Earlier releases do not send it.
  */
 function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
   if (timeLeft !== undefined && !isCount(timeLeft)) return false
@@ -92,7 +95,10 @@ function isMemberMessage(head: Head): boolean {
   }
 }
 
-/** Checks what a member says about itself and its cluster, in a `welcome` or a `status` message. */
+/**
+ * Checks what a member says about itself and its cluster, in a `welcome` or a `status` message. `problem` is why it
+ * cannot serve commands now. `generation` rises with each recovery from lost data, and earlier releases do not send it.
+ */
 function isStatus({ member, leader, problem, generation, addresses }: Head): boolean {
   if (generation !== undefined && !isCount(generation)) return false
   if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false

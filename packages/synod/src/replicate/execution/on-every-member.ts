@@ -19,16 +19,19 @@ export class OnEveryMember implements Execution {
     this.parts = parts
   }
 
+  /** Returns the command's approximate size in bytes. Its outcome is reported to `sent` later. */
   send(command: CommandOperation, sent: SentCommand): number {
     return this.parts.member.send(command, sent)
   }
 
+  /** Whether the command has not left this member yet. */
   isQueued(sent: SentCommand): boolean {
     return this.parts.member.isQueued(sent)
   }
 
   /**
-   * Fires up to `count` due timers, with one operation each. Resolves with false if any operation has failed.
+   * Fires up to `count` due timers, which are commands that were scheduled for a later time. Each takes one operation
+   * in the log. Resolves with false if any operation has failed.
    *
    * The operation names no timer: each member takes the earliest one that is due at the operation's time, so a repeated
    * or late operation is harmless.
@@ -48,9 +51,10 @@ export class OnEveryMember implements Execution {
     const isAmongDialects = hasDialects(member.status.membership)
     const fields = { time: clock.reading, isAmongDialects }
 
-    // `fireInVersion` does nothing if the cluster has switched to another version of the machine meanwhile, which may
-    // lack the timer's command. Earlier Synod releases know only `fire`, so the newer operation must wait for the rule
-    // `keptTimers`, which is set once no member can run such a release.
+    // Before the operation is applied, the cluster may switch to a version of the machine that lacks the timer's
+    // command. `fireInVersion` guards against that: it does nothing if the version has changed.
+    //
+    // Earlier Synod releases know only `fire`. The rule `keptTimers` is set once no member can run such a release.
     const mayUseNewerOperation = machine.rules.keptTimers
     if (!mayUseNewerOperation) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }

@@ -24,7 +24,7 @@ interface LevelRaiserParts {
   >
   readonly machine: Pick<MachineState, 'level' | 'commands'>
   readonly signals: Signals
-  /** Publishes this member's metadata. The member consents there to a raise, unless it is set to be holding. */
+  /** Tells the other members whether this one consents to a raise. `setHolding(true)` withholds that consent. */
   readonly advertisement: Pick<Advertisement, 'setHolding'>
   /** The option with which an operator prevents the automatic raise. A member that has it is said to "hold". */
   readonly holdUpgrade: boolean
@@ -62,7 +62,7 @@ export class LevelRaiser {
   private readonly parts: LevelRaiserParts
   /** Tells which levels the members support, and which members hold. `commonLevel` is the highest that all support. */
   private readonly levels: MemberLevels
-  /** Calls `advance`. */
+  /** Schedules a call of `advance`: `soon` in a microtask, and `at` at a given time. */
   private readonly alarm: Alarm
   /** Number of calls of `finalize` in progress. */
   private finalizeCalls = 0
@@ -101,9 +101,13 @@ export class LevelRaiser {
     return this.isFinished ? undefined : (this.releaseObstacle ?? this.holdOrHealthObstacle)
   }
 
-  /** The level to propose next. It equals the current one, or is lower, if some member supports no higher level. */
+  /**
+   * The level to propose next. A raise is possible only if this is above the current level.
+   *
+   * It is normally the highest level that all members support, not counting those that have never started. But one
+   * raise cannot go past level 2 from below. So from level 1 to level 4, for example, `nextLevel` returns 2 first.
+   */
   private get target(): number {
-    // A member that has never started does not lower the target. `updateDueTime` gives it a moment to start.
     return nextLevel(this.parts.machine.level, this.levels.commonLevel)
   }
 
@@ -163,7 +167,7 @@ export class LevelRaiser {
     this.isProposing = true
 
     // Catch up with a linearizable read first. A member that lags may not know that another one has gone back to an
-    // earlier release, or holds the upgrade.
+    // earlier release, or holds the upgrade. The read only waits, so its callback takes nothing from the state.
     const read = await member.read(() => undefined)
     if (!isError(read) && this.updateDueTime() <= member.now())
       await member.submit({ type: 'raise', level: this.target })

@@ -67,9 +67,9 @@ export class Lessor implements StoreObserver {
     this.member = member
     this.ports = ports
 
-    // Serve the lease queries of other members, if the engine has them. A query goes to `responder` first, which
-    // answers at once if it can. If it declines, `recorder` gets the query, and returns true if it will answer after a
-    // checkpoint.
+    // `replica` is the part of the member that runs the consensus protocol. If it can carry lease queries, it passes
+    // each one to `responder` first, which answers at once if it can. Otherwise it tries `recorder`, which returns true
+    // if it will answer after a checkpoint.
     const { leaseQueries } = member.replica
     if (leaseQueries === undefined) return
     leaseQueries.responder = (query) => this.respond(query)
@@ -139,6 +139,7 @@ export class Lessor implements StoreObserver {
         applied: () => {
           if (isAwaited()) this.beginCounting(term)
         },
+        // This callback is only for reads.
         readable: () => {},
         // The next tick tries again.
         failed: () => {
@@ -317,6 +318,8 @@ export class Lessor implements StoreObserver {
   /**
    * Like `ask`, but tries a lease query first, and goes through the log only if that fails. Call it only after a
    * linearizable read, which proves that the leader was still current when the client made its request.
+   *
+   * The returned function cancels both: it ignores a late response to the query, and cancels any question in the log.
    */
   askAfterRead(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     let isAwaited = true
@@ -381,9 +384,9 @@ export class Lessor implements StoreObserver {
    */
   renewalAsked(id: bigint, question: bigint): void {
     this.respondLater(question, () => {
+      // If `renew` cannot acknowledge the renewal yet, this returns undefined, and `respondLater` proposes nothing. The
+      // response is then proposed once a checkpoint has recorded the renewal.
       const seconds = this.renew(id)
-      // Returning undefined proposes no response now. If a checkpoint can record the renewal, the response follows
-      // then.
       if (seconds === undefined) this.renewAfterCheckpoint(id, (recorded) => this.proposeResponse(question, recorded))
       return seconds
     })
@@ -409,6 +412,10 @@ export class Lessor implements StoreObserver {
     this.questions.get(question)?.(seconds)
   }
 
+  /**
+   * The operation may be applied much later, so it carries two guards. With `grantedAt`, the number of the grant, it
+   * cannot end a newer lease that has the same ID. With `term`, it has no effect after a later leader's takeover.
+   */
   private proposeExpiration({ id, grantedAt }: Lease): void {
     const { term } = this.member.replica.status
     this.expirationsInFlight.add(id)

@@ -120,6 +120,9 @@ export class StoreSnapshot implements SnapshotSource {
     // still has them, which is what `sharesCompactedRevision` says.
     this.obsoleteOmittedThrough = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     this.isIncrement = after > 0
+
+    // Capture the state now, by copying it or through `read`, whose reader ignores later additions. A store that has
+    // never had users or roles (`isUntouched`) gets no part for them.
     this.users = store.users.isUntouched ? undefined : bodyOfUsers(store)
     this.alarms = [...store.alarms.list]
     this.leases = store.leases.read()
@@ -285,7 +288,10 @@ export class StoreSnapshot implements SnapshotSource {
   }
 }
 
-/** The bytes that a change takes in a snapshot, apart from its key and value. */
+/**
+ * An estimate of the bytes that a change takes in a snapshot, apart from its key and value. It is a little above the
+ * exact 49: 5 for the part's kind and length, 36 for the numbers, and 8 for the lengths of the key and the value.
+ */
 const snapshotBytesPerChange = 58
 
 /**
@@ -307,6 +313,7 @@ function writeMaybe(out: Writer, value: number | undefined): void {
   out.u53(value ?? 0)
 }
 
+/** The levels up to `lastLegacyLevel`, which is 2, each have a format of their own. */
 function formatOf({ level }: Store): number {
   return level > lastLegacyLevel ? formatWithLevel : snapshotFormat + level
 }

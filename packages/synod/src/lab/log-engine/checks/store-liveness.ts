@@ -86,6 +86,7 @@ export class StoreLiveness<Message, Durable> {
 
     if (this.servesThroughOutsideLeader(core, answered)) return true
 
+    // Every member that has lost data must have restored it from its peers.
     if (members.some((member) => member?.status.repairing === true)) return false
     // No client renews a lease after the faults have ended, so every lease must expire.
     if (core.some((id) => this.parts.extraClients?.hasLeases(id) === true)) return false
@@ -113,11 +114,13 @@ export class StoreLiveness<Message, Durable> {
   private obligedMembers(chosenCore: readonly NodeId[]): NodeId[] {
     const honest = chosenCore.filter((id) => !this.parts.liars.has(id))
 
-    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
+    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join. So go by the
+    // newest membership that has been decided.
     const { newest } = this.parts.decidedMembership
     const currentMembers = newest === undefined ? honest : membersOf(newest)
 
-    // A member under repair may also find more damage, and halt. The run checks separately that each halt has a cause.
+    // `demandedRepairs` lists the members that were restoring lost data when the core was chosen. Such a member may
+    // find more damage, and halt. It is excused here, and the run checks separately that each halt has a cause.
     const hasHaltedInRepair = (id: NodeId): boolean =>
       this.coreSelection.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
     return honest.filter((id) => currentMembers.includes(id) && !hasHaltedInRepair(id))

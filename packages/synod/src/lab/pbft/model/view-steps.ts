@@ -58,8 +58,11 @@ export class ViewSteps {
   }
 
   /**
-   * Tries two steps in which a replica receives the others' view-change messages for `target`. In the first, it only
-   * receives them. In the second, it was already waiting for `target`, and gives up because that view does not begin.
+   * Tries two alternative steps that the others' view-change messages for `target` make possible:
+   *
+   * 1. The replica receives the messages.
+   * 2. The replica is already waiting for `target`. The messages would start its timer, and that timer fires, so it
+   *    gives up on `target`. Whether they start the timer is learned from the outcome of step 1.
    */
   private deliverViewChanges(turn: Turn, target: View): void {
     const { id, replica, deliverable, step } = turn
@@ -68,8 +71,8 @@ export class ViewSteps {
     if (viewChanges.length === 0) return
     const text = `hears view-changes of ${viewChanges.map(describeViewChange).join(', ')}`
 
-    // The first step is left out for a replica that is changing views and would lead `target`, because `beginView`
-    // gives it every possible quorum of these messages. Its timer is assumed to be running.
+    // Step 1. It is left out for a replica that is changing views and would lead `target`, because `beginView` gives
+    // that replica every possible quorum of these messages. Its timer is assumed to be running.
     const isNewPrimary = replica.changing && primaryOf(group, target) === id
     let isTimerRunning = true
     if (!isNewPrimary) {
@@ -77,8 +80,8 @@ export class ViewSteps {
       isTimerRunning = hasStartedTimer(outcome, target)
     }
 
-    // The timer may fire once a quorum has asked for the view that the replica is waiting for. The replica then asks
-    // for the next view, which must be within the bounds.
+    // Step 2. The timer may fire once a quorum has asked for the view that the replica is waiting for. The replica then
+    // asks for the next view, which must not be beyond `lastView`.
     const isWaitingForTarget = replica.changing && replica.view === target
     const mayAskForNextView = target < this.lastView
     const mayGiveUp =
@@ -128,6 +131,7 @@ export class ViewSteps {
       const text = chosen.map(describeViewChange).join(', ')
       step(`begins view ${view}: hears view-changes of ${text}`, (pbft) => {
         for (const viewChange of chosen) pbft.receive(viewChange, viewChange.signer)
+        // `missing` is not empty if the primary knows the inherited request only by its digest.
         for (const request of Object.values(requests))
           if (request !== undefined && pbft.state.missing.length > 0) pbft.receive(request, id)
       })

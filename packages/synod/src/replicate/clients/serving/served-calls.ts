@@ -119,6 +119,7 @@ export class ServedCalls {
         return this.serveQuery(call, request)
       case 'vouch':
         return this.serveVouch(call, request)
+      // `position` asks where a new subscription would begin. `subscribe` streams the events after a position.
       case 'position':
         return service.position().then((position) => this.sendResult(call, writeValue(position, 'result')))
       case 'subscribe':
@@ -147,6 +148,7 @@ export class ServedCalls {
       return this.share.reserveResult(call, budget.commandResults.expected(request.name))
     }
 
+    // The service gets `call` too, so that it can tell whether the client is still waiting.
     const result = await service.command(request, call.client, this.inputOf(call), call, admit)
     const text = writeValue(result, 'result')
     budget.commandResults.record(request.name, heapSizeOf(text))
@@ -219,10 +221,11 @@ export class ServedCalls {
       if (!isAsyncIterable(items)) return this.sendResult(call, writeValue(items, 'result'))
 
       for await (const item of items) {
-        // `unconsumed` is the length of the items that were sent, but that the client has not reported as read. Wait
-        // until that is below `streamWindow`, and then until the budget has space for another item.
+        // First wait for the client to catch up. `unconsumed` is the length of the items that it has not reported as
+        // read. Such a report calls `wake`, and so does a cancellation.
         while (!signal.aborted && stream.unconsumed >= streamWindow)
           await new Promise<void>((resolve) => (stream.wake = resolve))
+        // Then wait while too much output is unsent, on this connection or on all together.
         while (!signal.aborted && this.share.isCongested) await this.share.waitForReadTurn(call, expectedItemSize)
         if (signal.aborted) break
 
