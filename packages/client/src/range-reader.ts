@@ -13,7 +13,7 @@ const defaultPageSize = 1000
 /** The entries that a read has found, with the cluster's `revision`. */
 type Listing = Found & Written
 
-/** Implements the reads of `Client` with etcd's range requests. `namespace` adds and removes the client's key prefix. */
+/** Implements the reads of `Client` with etcd's range requests. `namespace` adds and removes its key prefix. */
 export class RangeReader {
   private readonly cluster: Cluster
   private readonly namespace: Namespace
@@ -40,8 +40,10 @@ export class RangeReader {
     const request = this.requestFor(keys, { ...options, limit: size })
 
     let page = await this.send(request, signal)
-    // A _timeline_ is one unbroken sequence of revisions. Its `end` is set if the cluster is recovered or replaced.
+    // A _timeline_ is one unbroken sequence of revisions. Its `end` is set if the cluster is recovered or replaced. The
+    // same revision may then stand for other data, so all pages must come from the timeline of the first.
     const timeline = this.cluster.timelines.current
+    // A response counts the keys from its own start on, so only the first has the total.
     const { count } = page
     // All pages are read at the revision that the caller has asked for, or else at that of the first response.
     const revision = request.revision > 0 ? request.revision : page.header.revision

@@ -30,8 +30,13 @@ export function verdictText<Operation, Result, State>(
 }
 
 /**
- * Formats the explanation of a violation. It names the call that no order explains (`blocked`), and shows a table of
- * the calls that contradict it (`window`) with the states that were possible `before` those calls.
+ * Formats the explanation of a violation. Suppose that a register holds 50, and a read returns the old value 7:
+ *
+ * - `blocked` is the first call whose response no order of the calls explains. Here it is that read.
+ * - `window` has the calls that matter since the last moment with none in flight. Here it is that read alone.
+ * - `before` lists the states that were possible at that moment. Here it is just 50.
+ * - `proof` is like `window`, but begins at the initial state, and so also shows how the state arose.
+ * - `partition` is the part of the history that has the violation, such as one key. It is '' for the whole history.
  */
 function explanationText<Operation, Result, State>(
   { partition, blocked, window, before, possible, others, proof }: Explanation<Operation, Result>,
@@ -57,7 +62,7 @@ function explanationText<Operation, Result, State>(
       `Not shown: ${count(others, 'operation')} invoked by then, either included in these states or irrelevant.`,
     )
 
-  // `proof` contradicts the blocked call without assuming any earlier state. It adds nothing unless it is longer.
+  // The proof adds nothing unless it is longer than the window.
   if (proof.length > window.length)
     lines.push(
       '',

@@ -47,12 +47,13 @@ const effectJumpMax = 8e15
 export class MachineState {
   /** How many commands were applied or rejected. A migration counts as one. */
   commands = 0
-  /** The cluster's version. Before the first command, it may be older than all that this code supports. */
+  /** The cluster's version of the user's machine. Before the first command, this code need not support it. */
   version = 0
   /** The time of the latest command that was applied. */
   clock = 0
   /** The cluster level, which selects `rules`. */
   level = 0
+  /** A member opens a _session_ at each start. It keeps the outcomes of that member's commands, for retries. */
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
   effects: Map<number, unknown> = new Map()
@@ -91,6 +92,7 @@ export class MachineState {
 
     this.deduplicator = new Deduplicator(this, parts.options.isByzantine)
     this.signedBatches = new SignedBatches(this, parts.verifyBatch)
+    // `isFinalized` is deprecated. It tells a storage that no member can go back to Synod 0.1.0, which has no levels.
     this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
 
     const { options, limits = systemLimits, indexSeed: seed = 0 } = parts
@@ -155,13 +157,16 @@ export class MachineState {
   }
 
   /**
-   * Performs the next operation of an entry, and returns its outcome if it has one for its caller. Throws `Postponed` if
-   * the members must first vote on a command, or a `StorageFailure` if this member must halt.
+   * Performs the next operation of a log entry, and returns its outcome if it has one for its caller. Throws a
+   * `StorageFailure` if this member must halt.
+   *
+   * All members must apply and reject the same commands. So if a command throws, the _guard_ has them vote on its
+   * outcome, and this method throws `Postponed` while that vote is pending.
    */
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {
       case 'open':
-        // A member begins a session, within which it numbers the commands that it proposes.
+        // A member begins a session. `opening` orders its starts, so that the sessions of earlier ones can be closed.
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
@@ -179,9 +184,11 @@ export class MachineState {
         this.runApplier.apply(entry, operation)
         return undefined
       case 'repeat':
+        // The command need not run, as when a call is retried. This only reports its stored outcome, or its refusal.
         this.runApplier.repeatOutcome(entry, operation.command)
         return undefined
       case 'signedCommands':
+        // A batch of commands that a PBFT client has signed.
         this.commandRunner.applyBatch(entry, operation.text, operation.time)
         return undefined
       case 'orderedQueries':
@@ -251,16 +258,16 @@ export class MachineState {
   }
 
   /**
-   * Counts the raise at this log index in the way that release 0.1.0 does. That release does not know raises, and must
-   * stop at one. So the log disguises a raise as a migration to a version that no machine has. The old release stops
-   * there, unless the migration is on record as rejected.
+   * Release 0.1.0 does not know raises, and must stop at one. So the log disguises a raise as a migration to a version
+   * that no machine has, at which that release stops unless the migration was rejected. To stay consistent with that
+   * disguise, this counts the raise at this log index as a migration that has succeeded.
    */
   private countAsSuccessfulMigration(index: Index): void {
     // A migration takes a command number, except before the first command.
     if (this.commands === 0) return
     this.commands++
 
-    // The guard decides for each command number whether it is applied or rejected. Tell it that nothing has thrown.
+    // The guard expects an outcome for each command number. A function that does not throw stands for a success.
     this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
   }
 

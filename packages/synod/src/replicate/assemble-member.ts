@@ -103,14 +103,18 @@ function createMachine(
     options: { directory, isByzantine, log, checksum: ports.checksum },
     guard,
     filter,
+    // Lower limits than the built-in ones, which a simulation can reach.
     limits,
+    // Whether the saved timers and idempotency keys are loaded in several steps, instead of at once.
     loadsInSteps,
+    // Checks the signature on a PBFT client's batch of commands.
     verifyBatch,
-    // While the user's code runs, `Date` and the random functions are replaced, so that all members get the same
-    // values. `withInputs` supplies a command's time and seed, and `aroundStep` installs the replacements. While an
-    // upgrade of Synod is on hold, `watchingInputs` also reports that a command has used them.
+    // Wraps each command, and makes `Date` and the random functions return the same values on all members. While the
+    // user keeps an upgrade of Synod reversible (`holdUpgrade`), it also reports each command that has used them.
     withInputs: parts.holdUpgrade === true ? watchingInputs(() => signals.inputsUsed.emit()) : withInputs,
+    // Installs the replacements for those functions once for a whole batch of commands, which is cheaper.
     aroundStep: withStandIns,
+    // Seeds the in-memory hash index of timers and idempotency keys. It may differ between members.
     indexSeed: hashOf(0, host.seed()),
     halt: (reason) => quarantine.halt(reason),
     // A storage uses `enter` to call into the member. It may do so while the member is still handling an event, so the
@@ -135,6 +139,7 @@ function signallingObserver(parts: ReplicaParts, signals: Signals): MachineObser
     timerRejected: (name, command, error) => signals.timerRejected.emit({ name, command, error }),
     timerDropped: (name) => signals.timerDropped.emit(name),
     thrown: (error) => parts.log.debug('`apply` threw an error', { error }),
+    // Records in the data directory which kind of machine it holds, such as `sqlite`.
     reachedKind: (kind) => parts.markKind?.(kind),
   }
 }

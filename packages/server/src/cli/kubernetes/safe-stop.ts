@@ -19,6 +19,7 @@ import { isSurplus, removeSurplus } from './scale-down.ts'
 /** For how many election timeouts a pod tries to reach the API server and a majority, before it gives up on them. */
 const timeoutsToWait = 30
 
+/** `voters` has each voter's `ordinal`, which is undefined outside the StatefulSet, and whether it `isHealthy`. */
 export interface StopRequest extends Pick<PodHealth, 'voters'> {
   /** The ordinal of the pod that wants to stop. */
   readonly self: number
@@ -43,9 +44,11 @@ export function isNeeded({ self, replicas, voters, deleted }: StopRequest): bool
     if (firstOrdinals(replicas).every((ordinal) => ordinal === self || deleted.includes(ordinal))) return false
   }
 
-  // Two terminating pods must not each count on the other to stay, nor wait for each other forever. So the one with the
-  // higher ordinal goes first: this pod counts higher ones as gone, and lower ones as staying. Say that pods 1 and 2 of
-  // three are terminating. Pod 2 counts on 0 and 1, and stops. Pod 1 counts only on 0, and waits until 2 is back.
+  // Of two terminating pods, the one with the higher ordinal goes first. Otherwise they might both stop, or both wait
+  // forever. So this pod counts the higher ones as gone, and the lower ones as staying.
+  //
+  // Say that pods 1 and 2 of three are terminating. Pod 2 counts on 0 and 1, which are a majority, and stops. Pod 1
+  // counts only on 0, and waits until 2 is back.
   const leaving = new Set<number | undefined>([self, ...deleted.filter((ordinal) => ordinal > self)])
   const staying = voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal))
   // The member is needed if the healthy voters that stay are no majority.
@@ -56,7 +59,8 @@ export function isNeeded({ self, replicas, voters, deleted }: StopRequest): bool
  * Called when the pod is told to stop. Checks once per election timeout, and resolves when the member may stop, or when
  * `signal` aborts because it has stopped for another reason.
  *
- * A pod that has once seen a running majority depend on it (`wasNeeded`) waits longer. The first row that fits applies:
+ * Each check applies the first row of this table that fits. The last column is for a pod that has seen a running
+ * majority depend on it in an earlier check (`wasNeeded`). The deadline is `timeoutsToWait` election timeouts away.
  *
  *     Situation                          Not needed so far           Needed before
  *     The StatefulSet is scaled to 0     stops                       stops
@@ -99,8 +103,8 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
 
     // Step 4: if no majority is running, decide whether to wait for one.
     if (health instanceof CommandError || !health.reachesMajority) {
-      // If this pod was needed before, yet another member has just failed. This pod then keeps running, because the pod
-      // that Kubernetes would create in its place might fail to start too.
+      // If this pod was needed before, the majority has been lost since, so yet another member has failed. This pod
+      // then keeps running, because its replacement might fail to start too.
       const keepsWaiting = wasNeeded ? !isChartGone : performance.now() < deadline
       if (keepsWaiting) continue
       const why = health instanceof CommandError ? health.message : 'the quorum is already lost'

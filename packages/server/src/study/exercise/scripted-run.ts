@@ -11,10 +11,11 @@ import { ScriptedNetwork } from './scripted-network.ts'
 import { watched, type Watchdog } from './watchdog.ts'
 
 /**
- * Plays one script of `synod exercise` against a student's class, and resolves with undefined if it passes. A script is
- * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes. `scripted` is that
- * scenario, and the interface `Script` has the commands that it can give. `attempt` has the exercise and the student's
- * class.
+ * Plays one script of `synod exercise` against a student's class. Resolves with undefined if the class passes.
+ *
+ * - `attempt` has the exercise and the student's class.
+ * - `scripted` has the number of `nodes`, and the script itself: a function `play` that decides which messages arrive,
+ *   whose timers fire, and who crashes. It does so by calling the `Script` methods of a `ScriptedRun`.
  *
  * A monitor checks every step of the student's nodes. The script goes on after the first mistake (the monitor's
  * `finding`), and ends at the first real damage (its `violation`), such as two different decisions.
@@ -132,9 +133,10 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   /**
-   * Runs one phase of a script. Time passes only at the nodes in the phase's `clocks`, and only the messages that match
-   * its `network` filter arrive. The method alternates between delivering all messages and jumping to the next timer,
-   * until the phase's condition `until` holds or `duration` has passed. Returns whether the condition holds.
+   * Runs one phase of a script, by alternately delivering all messages and jumping to the next timer. Returns true as
+   * soon as the phase's condition `until` holds, and false if `duration` passes first.
+   *
+   * Time passes only at the nodes in the phase's `clocks`, and only messages that match its `network` filter arrive.
    */
   runFor(duration: Milliseconds, phase: Phase<Message>): boolean {
     const { clocks, alter } = phase
@@ -215,6 +217,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
   private boot(id: NodeId): void {
     const machine = this.machine(id)
+    // The monitor creates an instance of the student's class, and checks its steps.
     machine.process = this.monitor.make(this.environment(id, machine), this.nodes)
     for (const record of machine.disk) machine.process.restore(record)
     this.callHandler(id, (process) => process.start())

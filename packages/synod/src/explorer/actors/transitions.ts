@@ -25,13 +25,13 @@ import type { EnvironmentOf, MessageOf, Output, Participant, StateOf, System } f
 // two methods: `number(value)` returns the ID, and `value(id)` returns the value.
 
 /**
- * The messages that can no longer affect a node after a transition. They form a bit set with one bit for each envelope,
- * which is divided into words.
+ * The messages that can no longer affect a node after a transition, as a bit set with one bit for each envelope. It is
+ * defined here only because a `Transition` caches it.
  */
 export interface NewlyIrrelevant {
   /** How many envelopes were known when the set was computed. It is out of date once there are more. */
   readonly examined: number
-  /** Pairs of a word's index and its bits, for the words that are not zero. */
+  /** The words of the bit set that are not zero, each as two numbers: the word's index, and then its bits. */
   readonly words: readonly number[]
 }
 
@@ -84,7 +84,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   readonly outputs: Interner<readonly Output[]> = new Interner()
   /** The number of times that transitions were requested, whether they were cached or not. */
   lookups = 0
-  /** Whether any transition so far has left a node failed. */
+  /** Whether any transition so far has left a node's image in the phase `failed`, which violates a property. */
   anyFailed = false
   /** Has a `Counter` for each kind of event that the user's bounds limit. */
   readonly budget: Budget
@@ -135,8 +135,9 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   /** Interns a node's image, and returns its component. */
   component(slot: number, image: ImageOf<P>): number {
-    const { value, text } = this.images.intern(image)
-    return this.components.number({ slot, image: value }, `${slot} ${text}`)
+    const { value: sharedImage, text: encodedImage } = this.images.intern(image)
+    // The second argument is the key by which equal values are recognized.
+    return this.components.number({ slot, image: sharedImage }, `${slot} ${encodedImage}`)
   }
 
   image(component: number): ImageOf<P> {
@@ -164,8 +165,8 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
    */
   deliveryTransitions(component: number, envelope: number): readonly Transition[] {
     this.lookups++
-    const known = this.resultIndexes.get(component, envelope)
-    if (known >= 0) return this.results[known] ?? []
+    const resultIndex = this.resultIndexes.get(component, envelope)
+    if (resultIndex >= 0) return this.results[resultIndex] ?? []
 
     const { from, message } = this.envelopes.value(envelope)
     return this.run(component, envelope, { type: 'deliver', from, message })
@@ -174,8 +175,8 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** Like `deliveryTransitions`, for the local event with this ID. */
   localTransitions(component: number, localEvent: number): readonly Transition[] {
     this.lookups++
-    const known = this.resultIndexes.get(component, ~localEvent)
-    if (known >= 0) return this.results[known] ?? []
+    const resultIndex = this.resultIndexes.get(component, ~localEvent)
+    if (resultIndex >= 0) return this.results[resultIndex] ?? []
 
     return this.run(component, ~localEvent, this.localEvent(localEvent).event)
   }
@@ -245,7 +246,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return transitions
   }
 
-  /** Asks the user's bound, and throws if its result is a promise or depends on the names of the nodes. */
+  /**
+   * Calls the user's predicate `bounds.within` on the state, and again on each renamed copy of it. Throws if a result
+   * is a promise, or if the results differ, which rules out symmetry reduction.
+   */
   private isWithinBounds(state: StateOf<P>): boolean {
     const within = this.system.bounds?.within
     if (within === undefined) return true

@@ -41,16 +41,19 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
   for (const [property, { name, kind }] of space.properties.entries()) {
     if (kind !== 'eventually') continue
 
-    // The graph is expensive, so it is built only if there is such a property, and only once.
+    // The search has kept no transitions, so the graph must visit all states again. That is expensive, and so is done
+    // only if there is such a property, and only once.
     graph ??= new WaitingStates(space, known)
+
+    // `fairStates` is a component in which a fair run can stay forever, if there is one.
     const { fairStates, isCutShort } = fairComponent(graph, property)
     if (fairStates === undefined) {
-      // No fair run avoids the property forever. That proves the property, unless the bounds have cut a run short.
+      // That there is none proves the property, unless the search's bounds have ended some run before its outcome.
       if (isCutShort) unproven.push(name)
       continue
     }
 
-    // The counterexample is a path to the component, followed by a loop within it.
+    // The counterexample is a path to the component's first-found state, followed by a loop within the component.
     const entry = earliest(fairStates)
     const { start, steps, state } = pathTo(space, entry, parents, known)
     const loop = fairLoop(graph, new Set(fairStates), entry)
@@ -63,7 +66,10 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
   return { findings, unproven }
 }
 
-/** Describes a walk along these edges from the state `from`. The graph has only indexes, so its events run again. */
+/**
+ * Describes a walk along these edges from the state `from`. An edge stores only the numbers of its event and its target
+ * state, so `stepTo` generates the current state's successors again, and picks the one that matches.
+ */
 function describeEdges(
   space: Space,
   known: Fingerprints,

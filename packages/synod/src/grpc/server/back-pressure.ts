@@ -35,9 +35,6 @@ const streamsShare = 7 / 8
  *
  * In addition, a large request must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
  * call does that through a _claim_, which also lets the budget see whether the call has stalled, and abort it.
- *
- * For the metrics, `countLimitHit` counts each such event. Despite its name, the label 'unsent_answers' stands for any
- * call that has to wait.
  */
 export class BackPressure {
   private readonly connection: CallConnection
@@ -58,11 +55,14 @@ export class BackPressure {
 
   // Open calls
 
-  /** Counts a new call's memory. Returns false if the call must be refused. In both cases, `release` must follow. */
+  /**
+   * Counts the memory that a new call is charged while it is open (`callBytes`). Returns false if the call must be
+   * refused. In both cases, `release` must follow.
+   */
   admit({ callBytes, route }: RequestHead): boolean {
     this.countOpenCallBytes(callBytes)
 
-    // Streams get a lower limit than unary calls.
+    // Only the route of a streaming method has `stream`.
     const allowedFraction = route?.stream === undefined ? 1 : streamsShare
     const allowed = this.shared.limits.openCallBytesMax * allowedFraction
 
@@ -95,7 +95,7 @@ export class BackPressure {
    * call ends, so large requests arrive no faster than they are handled.
    */
   paceRequest(call: Call, expectedBytes: number): void {
-    // Nothing needs reserving if the request fits into its window, is complete, or already has a claim.
+    // Nothing needs reserving if the request fits into its window, is complete (`remoteClosed`), or has a claim.
     if (expectedBytes <= call.receiveWindow || call.remoteClosed || call.requestClaim !== undefined) return
 
     call.requestClaim = this.claimRequest(call)
@@ -114,10 +114,12 @@ export class BackPressure {
   /** Creates the claim on the memory budget for a call's request. The budget aborts it if the client stops sending. */
   private claimRequest(call: Call): MemoryClaim {
     return this.account.claim({
+      // The budget detects a stall by watching the number of bytes that have arrived.
       get movedBytes() {
         return call.dataLength
       },
       waitsForClient: true,
+      // Despite its name, this label of the metrics stands for any call that has to wait for memory.
       delayed: () => this.connection.countLimitHit('unsent_answers'),
       abort: () => {
         // A complete request, such as one that waits for a lock, has nothing more to send. It only loses its

@@ -2,7 +2,10 @@
 // One node, the sender, broadcasts a value in f + 1 rounds. The guarantees hold if at most f nodes are faulty. A node
 // is faulty if it is Byzantine (a "liar"), or if it crashes or pauses during the rounds.
 //
-// In the settings, f is called `faults`. `pace` is the run's time scale, in milliseconds.
+// `pace` is the run's time scale in milliseconds, and about the length of one round.
+//
+// The name `faults` has three meanings. In the settings, it is the number f. In the algorithm's description, it lists
+// the types of faults that may be injected. In a plan, it lists the faults themselves.
 
 import type { NodeId, RandomState } from '../../core/index.ts'
 import { chance, pick, shuffled, within, type Fault, type Json, type Plan } from '../../simulator/index.ts'
@@ -34,6 +37,7 @@ export function drawSettings<State, Message>(
 function drawF(stream: RandomState, nodeCount: number, tolerated: number): number {
   // It takes two honest nodes to disagree, so a run is most useful if f leaves at least two.
   const highestUseful = Math.max(0, Math.min(tolerated, nodeCount - 2))
+  // Most runs take that highest value. The others take one from 1 up to it, or 0 if it is 0.
   const useful = chance(stream, 0.6) ? highestUseful : within(stream, Math.min(1, highestUseful), highestUseful)
 
   // One run in ten takes any supported value instead.

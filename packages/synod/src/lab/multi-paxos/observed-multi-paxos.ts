@@ -53,13 +53,13 @@ export class ObservedMultiPaxos
   }
 
   /**
-   * The memberships that this member knows, each with its log index. The liveness check uses them to work out which
-   * voters the cluster needs for progress: those of the newest decided membership, and those of all later ones.
+   * Tells the liveness check which voters the cluster may need for progress, as a list of memberships with their log
+   * indexes. The check requires a majority of the newest decided membership, and of each one with a higher index.
    *
-   * The check takes a membership as decided if its index is at most `commitIndex`. To tell it that some voters are
-   * still needed, without making them the decided ones, this lists their membership at the index `neverCommitted`.
+   * Old voters can still be needed after a newer membership is decided. They are listed at the index `neverCommitted`,
+   * which is higher than any other, and never counts as decided. For example, slot 7 changes the voters abc to abd:
    *
-   *   Slot 7 replaces c by d, and is ...     The list ends with
+   *   Slot 7 is ...                          The list ends with
    *   accepted, but not known as chosen      abd at 7, and abc at `neverCommitted`
    *   chosen, and waits α slots (joint)      abd at 7, and both abd and abc at `neverCommitted`
    *   in effect                              abd at 7
@@ -110,7 +110,7 @@ export class ObservedMultiPaxos
       this.incarnation,
       this.persisted,
       this.diskChanges,
-      // These come from the engine's state. Here it matters only whether a value has changed, not what it means.
+      // These come from the engine's state, and are documented in `MultiPaxosState`.
       promised.round,
       decided,
       stable,
@@ -146,8 +146,8 @@ export class ObservedMultiPaxos
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): MultiPaxos {
-    // The base class needs two things: the state that the engine has recovered, which `started` gives it, and each
-    // record that the engine writes from then on, which it sees through the environment that `recording` returns.
+    // The base class follows the engine in two steps. Once the engine has read its journal, `started` gives it the
+    // recovered state. From then on, it sees each new record, because `recording` wraps the engine's environment.
     const onStart = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), durableCount)
     return new StartedMultiPaxos(this.recording(env), this.options, onStart)
   }

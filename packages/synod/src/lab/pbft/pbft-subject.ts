@@ -47,8 +47,8 @@ function testedPbft(
 
   return {
     engine: pbftEngine,
-    // With more than f faulty replicas, the invariants about a replica's state need not hold, except that the views
-    // stay together. The run still checks what the clients see.
+    // With more than f faulty replicas, only one invariant is kept: no honest replica runs more than one view ahead of
+    // f + 1 honest ones. The run still checks what the clients see.
     invariants: hasTooManyLiars ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
@@ -96,14 +96,17 @@ function votersToIntroduce(
   return voters.length === 0 ? plan.nodes : voters
 }
 
-/** Returns a variant of the observer, in which a new `BlameCheck` watches each engine that it creates. */
+/**
+ * The run calls an observer's `engine` at each start of its replica, to create the protocol instance. This returns a
+ * variant of the observer whose `engine` also puts a new `BlameCheck` around that instance.
+ */
 function withBlameCheck(observer: ObservedPbft, blameVerdict: Check): ObservedEngine<Message, Durable, ObservedPbft> {
   const engine: ObservedPbft['engine'] = (env, durableCount) => {
-    // The check wraps `env`, through which an engine sends its messages, and creates the engine with that wrapper.
+    // First `watch` wraps `env`, so that the check sees the messages sent through it. Then it calls back, and the
+    // original observer creates the engine with that wrapper.
     const check = new BlameCheck(blameVerdict)
     return check.watch(env, (watchedEnv) => observer.engine(watchedEnv, durableCount))
   }
-  // The result is like `observer`, except for its `engine`.
   return overlay(observer, { engine })
 }
 
@@ -142,7 +145,8 @@ export function pbftJudgedBy(
       errands.length === 0 && Object.keys((settings as PbftSettings).liars).length === 0,
     // Some plans have scripted faults, which are triggered by events.
     strikes: true,
-    // Creates the run for a plan. Admin operations need `ConsentRun`, because PBFT changes its members by consent.
+    // Creates the run for a plan, on the simulator's `stage` (its machines and its clock). Admin operations need
+    // `ConsentRun`, because PBFT changes its members only once a quorum of them has consented.
     play: (plan, stage) => {
       const honestReplicas = new Map<NodeId, ObservedPbft>()
       const tested = testedPbft(plan, honestReplicas, declareCheck(stage, blameCheckName))

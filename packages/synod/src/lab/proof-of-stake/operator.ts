@@ -6,7 +6,10 @@ import type { SimulatedValidator } from './simulated-validator.ts'
 
 type Stage = RunContext<Participant<SimulatedValidator, Message, Durable>>
 
-/** In one of this many rounds, the operator uses a node's own last final block in place of the latest checkpoint. */
+/**
+ * A node may refuse the latest checkpoint, or be unable to fetch its block. So in one of this many rounds, the operator
+ * falls back on the node's own last final block.
+ */
 const fallbackEvery = 8
 
 /**
@@ -16,7 +19,7 @@ const fallbackEvery = 8
  *
  * 1. It waits for the operator to give it a checkpoint to trust (`state.awaitsCheckpoint`).
  * 2. It treats that checkpoint as finalized, and waits for the checkpoint's block to arrive from its peers. Until the
- *    block arrives, the operator may replace the checkpoint.
+ *    block arrives, the operator may replace the checkpoint (`awaitsBlock` below).
  *
  * At regular intervals, the operator makes a round, and gives each waiting node the latest checkpoint that any running
  * node has finalized. The operator also makes mistakes: in odd rounds, a node in phase 1 gets a checkpoint with a
@@ -37,14 +40,12 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
     const latest = checkpoints.toSorted((a, b) => a.epoch - b.epoch).at(-1)
 
     for (const { id, member, state } of members) {
-      // A node that awaits its block is in phase 2.
       const awaitsBlock = !hasFinalizedBlock(state)
       const isWaiting = state.awaitsCheckpoint || awaitsBlock
       if (!isWaiting) continue
 
-      // The node may refuse the latest checkpoint, or be unable to fetch its block. So now and then, the operator falls
-      // back on the node's own last final block, or on the genesis block (`ledger.chain`) if it has none. A node
-      // accepts a block that it already has under any past epoch, so 0 will do.
+      // The fallback is the last of the node's final blocks (`decided`), or else the genesis block (`ledger.chain`).
+      // For a block that the node already has, it accepts any past epoch, so 0 will do.
       const ownCheckpoint = { epoch: 0, root: state.decided.at(-1) ?? state.ledger.chain }
       const intended = latest === undefined || round % fallbackEvery === 0 ? ownCheckpoint : latest
 
@@ -53,7 +54,7 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
 
       const makesTypingError = !awaitsBlock && round % 2 === 1
       const typed = makesTypingError ? mistyped(intended) : intended
-      // `act` makes this an event on the simulated node, and `call` lets the node handle the protocol's outputs.
+      // The real work is `trust`. `act` runs it as an event of the simulated node, and `call` handles its outputs.
       world.act(id, () => member.call(() => void member.protocol.trust(typed)))
     }
 

@@ -24,7 +24,8 @@ import { excusedConflicts, situations } from './situations.ts'
 // Describes proof of stake to the simulator: how to create validators, what to check, and when a run may end.
 //
 // A "subject" is a system under test, and a "plan" is the script of one run, with its faults and settings. "Liars" are
-// Byzantine validators, and "situations" are coverage goals: states that at least some runs should reach.
+// Byzantine validators, and "situations" are coverage goals: states that at least some runs should reach. The "stage"
+// is what the simulator provides for one run, such as its machines and its clock.
 
 type Node = ParticipantNode<ProofOfStakeState>
 type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
@@ -73,9 +74,9 @@ function validatorSubject({ addChecks, clockError }: HonestNodeHooks): StakeSubj
 
 /** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: StakeSubject = {
-  // The simulator uses a subject twice: first to generate a plan, and then to create the run for that plan (`play`).
-  // The checks and the clock errors depend on the plan. So these fields, which generate plans, are built without them,
-  // and `play` builds a second subject with them.
+  // The simulator first generates a plan from these fields, and then calls `play` to create the run for that plan. The
+  // checks and the clock errors depend on the plan, so `validatorSubject` is called twice: here with hooks that do
+  // nothing, and in `play` with the real ones.
   ...validatorSubject({ addChecks: () => undefined, clockError: () => 0 }),
   play(plan, stage) {
     const settings = plan.settings as Json
@@ -85,10 +86,11 @@ export const proofOfStakeSubject: StakeSubject = {
     const run = validatorSubject({ addChecks: ruleChecks(options, stage), clockError }).play(plan, stage)
     const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => run.node(id)?.state ?? [])
 
-    // A node that has been away for more than `absenceMax` epochs needs an operator to give it a checkpoint.
+    // A node that has been away for more than `absenceMax` epochs needs an operator to give it a checkpoint. The
+    // operator looks for such nodes once in two block intervals.
     if (settingsOf(settings).proofOfStake.absenceMax !== undefined) startOperator(stage, 2 * options.blockInterval)
 
-    // Extend the run in place. The new `settled` calls the original one.
+    // `Object.assign` overwrites `run.settled`, so keep the original, which the new one calls.
     const hasCoreProgressed = run.settled.bind(run)
     return Object.assign(run, {
       // The two extra invariants: votes and blocks are stored before they are sent, and a wrong clock causes no vote

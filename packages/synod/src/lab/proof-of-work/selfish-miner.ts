@@ -22,9 +22,10 @@ export interface Revenue {
  * work.
  */
 export function selfishRound({ share, followed }: SelfishMining, stream: RandomState): Revenue {
+  // The blocks that all miners know. Its `head` is the first block that arrived at the greatest height.
   const publicTree = new RaceTree()
   const genesisId = publicTree.head.block.id
-  /** The attacker's blocks. The first `published` of them are public. */
+  /** The attacker's branch, in which the n-th block has the height n. The first `published` blocks are public. */
   const attackerBlocks: RacingBlock[] = []
   let published = 0
 
@@ -42,13 +43,13 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
       const parent = attackerBlocks.at(-1)?.id ?? genesisId
       attackerBlocks.push({ id: `own ${attackerBlocks.length + 1}`, parent, miner: 'attacker' })
 
-      // A block that breaks a tie between two public branches wins the round.
+      // A block that breaks a tie wins the round, once it is published after the loop.
       if (wasTied) break
       continue
     }
 
-    // An honest miner has found the block. The head is the first block that arrived at the greatest height. If the
-    // attacker has published a different block of that height, the two compete, and some honest miners build on it.
+    // An honest miner has found the block, and normally builds on the head. But if the attacker's last published block
+    // is a different one, the two compete, and the fraction `followed` of the honest miners builds on the attacker's.
     const headId = publicTree.head.block.id
     const rival = attackerBlocks[published - 1]
     const followsAttacker = rival !== undefined && rival.id !== headId && random(stream) < followed

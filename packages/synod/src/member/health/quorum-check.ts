@@ -72,11 +72,13 @@ export class QuorumCheck {
     this.survey ??= { id: sequences.take(), baseDeadline: now + timeout, nextQueryAt: now }
     const { survey } = this
 
-    // Slow disks get more time. A voter may have to finish one sync before it begins the one for the survey.
+    // `ofQuorum` is the time that a quorum needs for one sync, or 0 if no disk is slow. It counts twice, because a
+    // voter may have to finish one sync before it begins the one for the survey.
     const timeForDisks = 2 * this.core.syncTimes.ofQuorum
     const deadline = survey.baseDeadline + timeForDisks
 
-    // See whether the change is safe even if none of the voters that we are still waiting for ever responds.
+    // `health.awaits` holds for a connected voter that can respond to this survey, but has not yet. If the change is
+    // safe even without the awaited voters, there is no need to wait for them.
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || this.isUnproven(id, survey, now))
     const refusal = this.findRefusal(voters, awaited)
     if (refusal === undefined) return 'passed'
@@ -109,7 +111,8 @@ export class QuorumCheck {
   }
 
   /**
-   * The survey may take two election timeouts and a response, but at most half of the change's timeout (`patience`).
+   * The survey may take two election timeouts, plus the time for a query to be lost, resent after `retry` ms, and
+   * answered. It gets at most half of the whole change's timeout (`patience`).
    */
   private surveyTimeout(): Milliseconds {
     const { options } = this.core

@@ -62,14 +62,16 @@ export class MembershipManager {
       },
       isMember: (id) => this.peerSet.isMember(id),
       // A stranger is a peer that is not in this member's membership. In a Byzantine cluster, it could be a faulty
-      // member under a second ID, so it is admitted only if this member has another reason to trust it.
+      // member under a second ID. There, `trusts` admits only removed peers, and those through which this member joins.
       admitsStranger: (id) => !core.faultModel.isByzantine || this.peerSet.trusts(id),
       confirmed: () => parts.accepted(),
+      // This member has accepted a peer's handshake. Callbacks like this one run later, when `peerSet` exists.
       peerWelcomed: (hello) => this.peerSet.peerWelcomed(hello),
       failed: (error) => core.diskFailed(error),
     })
 
     this.peerSet = new PeerSet(core, this.knownDisks, {
+      // The change may have overwritten this member's own metadata.
       membershipChanged: () => this.selfDescription.publishIfNew(),
       selfRemoved: () => {
         const cause = `a membership change committed at index ${core.status.decided}`

@@ -13,14 +13,14 @@ import { choicesForNextBlock } from './voting.ts'
 // Two rules keep finality safe:
 //
 // 1. A producer never confirms a height twice, even on different branches.
-// 2. Once a producer has signed a block whose branch is proposed up to some height, it never builds on a branch that is
-//    proposed less far. That height is its "lock". A lock also has a `term`, which rises whenever newly elected
-//    producers take over, and a later term counts for more than any height.
+// 2. A producer never builds on a branch that is proposed less far than one that it has built on before. The proposed
+//    height that it must keep to is its "lock".
 //
-// For example, a producer signs block 12 of a branch that is then proposed up to height 9. It may later switch to a
-// branch that is proposed up to 9 or more, but not to one that is proposed up to 8. If its first block there has the
-// height 11, that block confirms nothing. `state.produced.block`, the last signed block, is then block 11, while
-// `state.produced.height`, the greatest signed height, stays 12.
+// For example, a producer signs block 12 of a branch that is then proposed up to height 9. By rule 2, it may switch to
+// a branch that is proposed up to 9, but not to one that is proposed up to 8. By rule 1, if its first block there has
+// the height 11, that block confirms nothing. `state.produced` then holds block 11, but its `height` stays 12.
+//
+// Locks are compared by their `term` first, and only then by height. The term rises when new producers take over.
 
 /** A producer confirms only the blocks of this many rounds. In a round, each producer has one turn. */
 const roundsConfirmed = 8
@@ -28,6 +28,7 @@ const roundsConfirmed = 8
 /** Produces the slot's block if it is this node's turn, unless it has already done so. */
 export function produce(node: Node, slot: number): void {
   const { state, env, options, chain } = node
+  // An entry is a block together with the state of its branch, such as the producers and how far it is proposed.
   const parent = entryOf(node, chain.head)
 
   const isOwnTurn = slot > parent.block.slot && producerOf(slot, parent) === env.self
@@ -104,7 +105,8 @@ export function rememberProduced(node: Node, block: Block): void {
   state.producedSlots ??= {}
   state.producedSlots[block.slot] = true
 
-  // Raise the lock to that of the new block, unless the block is invalid or its lock is lower.
+  // `extendBranch` returns the branch's state after this block, or undefined if the block is invalid. The lock moves up
+  // to that state, and never down.
   const branch = extendBranch(node, parent, block)
   if (branch === undefined || compareLocks(branch, lockOf(state)) < 0) return
   state.lockedTerm = branch.term ?? 0

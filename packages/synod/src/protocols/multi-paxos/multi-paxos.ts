@@ -108,12 +108,12 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { state, options } = this
     restore(state, record)
 
-    // The host may read the membership before it calls `start`, so it is updated after every record. Only decided slots
-    // count: those in the snapshot, and those up to `claimed`, the last slot that the journal says is decided.
-    //
-    // The journal may also hold a membership from a later slot, which adds a member. `start` ignores that one. If the
-    // host saw it here, `start` would seem to remove the new member again.
+    // The host may read the membership before it calls `start`, so it is updated after every record. As in `start`,
+    // only decided slots count: those in the snapshot, and those that the journal says are decided (up to `claimed`).
+    // If the host saw a member here that a later slot adds, `start` would seem to remove that member again.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
+    // `stable` is the slot up to which a quorum of the newest voters has decided. It shows whether the old voters are
+    // still needed after a change.
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)
   }
@@ -134,7 +134,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   start(): void {
     const { state, env, options } = this
 
-    // Finish the state that `restore` has read.
+    // The state machine starts from the snapshot, so the log that `restore` has read must continue from there.
     connectLogToSnapshot(state)
     // Drop the provisional membership that `restore` has set, so that `refreshMembership` computes it afresh.
     state.activeMembership = initialState().activeMembership
@@ -147,9 +147,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     // This does nothing unless journal records were lost.
     beginRepair(this)
 
-    const isAlone = electorsOf(openElectorates(state, options.alpha)).every((id) => id === env.self)
-    // If this member is the only voter, no other could lead, so there is no reason to wait for a timeout.
-    if (isAlone && mayCampaign(this)) this.runHandler(() => campaign(this, { transfer: false }))
+    // If no other member votes on the next `alpha` slots (the open ones), there is no reason to wait for a timeout.
+    const isOnlyVoter = electorsOf(openElectorates(state, options.alpha)).every((id) => id === env.self)
+    if (isOnlyVoter && mayCampaign(this)) this.runHandler(() => campaign(this, { transfer: false }))
     else awaitElection(this)
   }
 
@@ -307,8 +307,8 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     if (state.promised.round !== promised.round || state.leader !== leader)
       this.env.led(state.leader, state.promised.round)
 
-    // `activeMembership` is replaced by a new object whenever its slot or its stage changes. The membership inside it
-    // may still be the same, and the host is told only if it is not.
+    // `refreshMembership` replaces `activeMembership` when a new membership is decided, and when the old voters are no
+    // longer needed. The host is told only if the `membership` inside it has been replaced too.
     if (state.activeMembership === before) return
     if (state.role === 'leader') trackMembers(this)
     if (state.activeMembership.membership !== before.membership)

@@ -18,15 +18,18 @@ function wantsNextView({ state, env, options }: PbftContext): boolean {
   if (state.changing !== undefined) return false
   if (state.suspectsPrimary === true) return true
 
-  // A replica may send a vote before that vote is on disk. After a restart, it therefore abstains in the range of
-  // sequence numbers in which it may have voted (`forgotten`), or it might contradict itself. That range applies only
-  // to the view that the replica was in, so a new view lets it vote again sooner.
+  // A restart is a second reason. A replica may send a vote before that vote is on disk, so after a restart it abstains
+  // wherever it may have voted: in the view `forgotten.view`, up to the sequence number `forgotten.through`. In a new
+  // view, it could vote again without waiting until that range is decided.
   const { forgotten } = state
   const abstains = forgotten?.view === state.view && decidedOf(state) < forgotten.through
   return options.fastFailover === true && abstains && mayVote(state, env.self)
 }
 
-/** This replica's status message. If it wants the next view, it reports that it is waiting for that one. */
+/**
+ * This replica's status message: its view, its last decided sequence number, and that of its stable checkpoint. If it
+ * wants the next view, it reports that it is waiting for that one.
+ */
 function statusOf(pbft: PbftContext): Status {
   const { state } = pbft
   const { view, changing, stable } = state
@@ -45,10 +48,9 @@ export function sendStatus(pbft: PbftContext, receivers: readonly NodeId[]): voi
   const { state, env } = pbft
   const status = statusOf(pbft)
 
-  // A status message normally leaves at once (`sendAhead`). The exception is the handover after a change of voters, in
-  // which the old membership (`former`) is kept until a quorum of the new voters has the change on disk. A status
-  // message then also confirms that its sender has the change on disk. So it must wait for the disk (`send`), and it
-  // also goes to this replica itself, which counts toward that quorum.
+  // After a change of voters, the old membership (`former`) is kept until a quorum of the new voters has the change on
+  // disk. During this handover, a status message serves as that confirmation. So it waits for the disk (`send`), and
+  // goes to this replica too, which counts toward the quorum. At any other time, it leaves at once (`sendAhead`).
   const isHandingOver = state.former !== undefined
   for (const id of receivers) {
     if (isHandingOver) env.send(id, status)

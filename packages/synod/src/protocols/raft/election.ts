@@ -29,7 +29,7 @@ import { record, type RaftContext } from './raft-context.ts'
 //   recently heard from the leader ignore other candidates.
 // - A member that has lost records is _under repair_ (repair.ts), and neither votes nor campaigns. If most members are,
 //   the operator can allow a _recovery election_ (recovery.ts), in which they do. `state.recovery` is `due` on a member
-//   that is to start one.
+//   that is to start one. Such elections have terms of their own, so `nextTerm` is not always the current term plus 1.
 //
 // Two timers drive all this:
 //
@@ -220,6 +220,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
   // A candidate must not disturb a live leader, unless that leader is handing over to it.
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
 
+  // `mayVoteIn` requires an intact journal for an ordinary election, and the operator's consent for a recovery.
   const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
@@ -239,9 +240,8 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     if (state.votedFor === undefined) {
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
-    // A member under repair may have forgotten its latest term, and then acknowledges no entries until it knows that
-    // term again. It gets here only in a recovery election, whose term is later than any forgotten one. So after this
-    // vote it may acknowledge entries, and the flag tells the repair so.
+    // A member under repair acknowledges no entries while it may have forgotten a later term. This vote ends that wait:
+    // such a member votes only in a recovery election, whose term is later than any forgotten one.
     if (isRepairing(raft)) state.votedInRecovery = true
     awaitVotes(raft)
   }
@@ -356,7 +356,10 @@ function trackAllMembers(raft: RaftContext): void {
   for (const { membership } of openMemberships(state)) trackMembers(raft, membership)
 }
 
-/** A leader that did not hear from a quorum within an election timeout steps down (Ongaro §6.2). */
+/**
+ * A leader that did not hear from a quorum within an election timeout steps down (Ongaro §6.2). A member's response
+ * sets its `recentActive`. Each check moves that flag to `wasActive`, and so begins a new period.
+ */
 function checkQuorum(raft: RaftContext): void {
   const { state, env, options } = raft
   const active: Record<NodeId, boolean> = {}
@@ -366,7 +369,8 @@ function checkQuorum(raft: RaftContext): void {
     progress.wasActive = progress.recentActive
     progress.recentActive = false
 
-    // Give up on a removed member that has not responded for several timeouts since its removal was committed.
+    // `removedPeer` is set for a member that has yet to learn of its removal. Once the removal is committed, the leader
+    // keeps trying to tell it for only a few more timeouts.
     const { removedPeer } = progress
     if (removedPeer !== undefined && removedPeer.removedAt <= state.commitIndex) {
       removedPeer.timeoutsLeft--

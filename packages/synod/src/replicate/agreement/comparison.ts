@@ -24,6 +24,7 @@ interface ComparisonParts {
   >
   /** `machine.state.commands` counts the applied commands, and `machine.state.schedule.reports` has the reports. */
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests' | 'hasSaved' | 'requestSnapshot'>
+  /** Makes all members apply and reject the same commands. This class only passes it on to its helpers. */
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'awaitsVerdict' | 'discardReports'>
   /**
    * Keeps two facts on disk: whether the state is an unconfirmed copy (`isCopy`), and whether the member must serve no
@@ -31,7 +32,9 @@ interface ComparisonParts {
    */
   readonly quarantine: Quarantine
   readonly reporter: Reporter
+  /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
+  /** Describes the likely causes of a divergence. */
   readonly hints: Pick<Hints, 'text'>
   /** The stage of the replica's life, such as `comparing` or `serving`. This is not the state that is compared. */
   readonly state: ReplicaState
@@ -47,7 +50,7 @@ interface ComparisonParts {
  *
  * A comparison has three steps:
  *
- * 1. Asking. A member's `ComparisonRequests` puts a `compare` note into the log.
+ * 1. Asking. A member's `ComparisonRequests` puts a `compare` _note_, a message to its peers, into the log.
  * 2. Reporting. Each member's `Reporter` computes a _digest_, a checksum of the state at the note's index. It keeps the
  *    newest digest as `reporter.own`, and puts it into the log, where it is called a _report_.
  * 3. Judging. This class counts the reports that agree and disagree with `reporter.own` (a `Tally`). The result is:
@@ -61,9 +64,6 @@ interface ComparisonParts {
  * A state that came from a peer's snapshot is a _copy_, which agrees with that peer even if both are wrong. Suppose
  * that c has copied a's state, and b has not reported yet. Then a and c are a majority, but b could still object. So
  * the state is only _likely_ to be right, and is confirmed once b has been silent for an election timeout.
- *
- * Some behavior depends on `rules.comparisonOnRequest`. That rule is on once the whole cluster has been upgraded to a
- * release that understands `compare` notes.
  */
 export class Comparison {
   /** The number of commands in the newest state that a majority is known to share. */
@@ -72,7 +72,10 @@ export class Comparison {
   sharedAt: number | undefined
   private readonly parts: ComparisonParts
   private readonly reports: LoggedReports
-  /** Asks for comparisons, with a pause before each, until the current state is marked as _settled_. */
+  /**
+   * Asks for comparisons, with a pause before each, until the current state is _settled_: a majority has reported on
+   * it. `checkSoon` makes it check whether a request is due.
+   */
   private readonly requests: ComparisonRequests
   private readonly divergedHalt: DivergedHalt
   private readonly gate: ServingGate
@@ -91,15 +94,19 @@ export class Comparison {
     this.judgeAlarm = member.alarm(() => this.judge())
     this.gate = new ServingGate(parts, this.judgeAlarm)
 
+    // A `compare` note starts step 2, in which the machine computes a digest.
     signals.noteDecided.on(({ index, note }) => {
       if (note.type === 'compare') machine.digests.request(index, note.isUrgent)
     })
     signals.applied.on(() => this.onEntriesApplied())
-    // A snapshot that is loaded before `opened` is the member's own. Only later ones come from a peer.
+
+    // A snapshot is the member's own until it has read its directory (`opened`), and a peer's from then on. The engine
+    // receives it first, which is noticed at the end of a tick. Later, the machine installs it (`replaced`).
     signals.opened.on(() => {
       signals.ticked.on(() => this.noteAdoptedSnapshot())
       signals.replaced.on(() => this.onSnapshotInstalled())
     })
+
     // A command has had another outcome here than before a restart, or than on the majority.
     signals.contradicted.on(({ message, isSaved }) => this.divergedHalt.haltForWrongOutcome(message, isSaved))
     signals.statusChanged.on(this.judgeAlarm.soon)
@@ -172,6 +179,7 @@ export class Comparison {
     const { machine, quarantine, faultModel, signals } = this.parts
     const { rules, commands } = machine.state
 
+    // A confirmation can be requested only once the whole cluster is upgraded to a release that has `compare` notes.
     if (rules.comparisonOnRequest && commands > 0 && !faultModel.isByzantine) {
       quarantine.markCopy()
       this.gate.requireNewConfirmation()
@@ -217,7 +225,8 @@ export class Comparison {
     const difference = findDifference(reports, self, own, voters)
     const tally = own && tallyOf(reports, self, own, voters)
 
-    // A member that differs must halt, but its peers may still need it for a moment, for example to get its report.
+    // A member that differs must halt. If its peers still need it for a moment, for example to get its report, it
+    // checks again after `retryMs`. `isUnproven` means that it has served no call with this state.
     if (difference !== undefined) {
       if (!this.divergedHalt.mustWait(difference, tally))
         return member.enter(() => this.divergedHalt.haltForDifference(difference, tally, this.gate.isUnproven))
@@ -232,9 +241,9 @@ export class Comparison {
   /** Confirms or disputes this member's state, as the reports suggest, and decides whether to ask again. */
   private actOnTally(own: ComputedReport, tally: Tally): void {
     const { quarantine, faultModel } = this.parts
-    const { voters, same, different, logged: ownReportInLog } = tally
-    // The number of voters that may be malicious, which is 0 except under PBFT.
-    const faultyMax = faultModel.witnesses(voters) - 1
+    const { voters: voterCount, same, different, logged: ownReportInLog } = tally
+    // `witnesses` is f + 1, where f voters may be Byzantine. Except under PBFT, f is 0.
+    const faultyMax = faultModel.witnesses(voterCount) - 1
     const finding = findingOf(tally, faultyMax)
 
     const isConfirmed = finding === 'confirmed' || (finding === 'likely' && this.hasWaitedForObjections())
@@ -246,7 +255,7 @@ export class Comparison {
     // Stop asking once a majority has reported on this state, and the log has this member's matching report. A member
     // in doubt must go on asking until it gets a comparison that is recent enough to end the doubt.
     const isRecentEnough = quarantine.doubt === undefined || this.gate.isRecent(own.index)
-    const hasMajorityReported = 2 * (same.length + different.length) > voters
+    const hasMajorityReported = 2 * (same.length + different.length) > voterCount
     if (isRecentEnough && ownReportInLog === 'same' && hasMajorityReported) this.requests.markSettled(own.commands)
 
     this.requests.checkSoon()

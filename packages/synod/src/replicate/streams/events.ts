@@ -33,14 +33,17 @@ export class Events {
   private readonly parts: EventsParts
   /** `alarm.soon` schedules a call of `update`. */
   private readonly alarm: Alarm
-  /** For ordinary readers, who get only the leader and this member's readiness. */
+  /** A feed passes each event to all of its readers. This one has only the leader and this member's readiness. */
   private readonly feed = new Feed<ReplicatedEvent>()
   /** For the readers that have asked for all events. */
   private readonly fullFeed = new Feed<ClusterEvent>()
   /** The last reported events about the cluster's health and version. The keys are their JSON texts, for comparison. */
   private clusterFacts = new Map<string, ClusterEvent>()
   private leader: NodeId | undefined
-  /** The last reported readiness. Undefined while the member starts, and once it has stopped. */
+  /**
+   * Whether this member can serve calls, as last reported: `ready`, `quorum-lost` or `unhealthy`. Undefined while the
+   * member starts, and once it has stopped.
+   */
   private readiness: Readiness | undefined
   private readonly readinessCheck: ReadinessCheck
   private isStopped = false
@@ -91,7 +94,7 @@ export class Events {
     }
 
     const readiness = this.readinessCheck.update({ isStarting: this.readiness === undefined })
-    // Without a result, the last readiness still holds. Only a change of its type is an event.
+    // Undefined means that the last readiness still holds. A new reason for being unhealthy is stored, but not emitted.
     if (readiness !== undefined) {
       if (readiness.type !== this.readiness?.type) this.addToBothFeeds(readiness)
       this.readiness = readiness

@@ -18,7 +18,7 @@ const learnerTimeoutsMax = 10
  * Decides whether the cluster may _switch_ to a newer version of the user's state machine, and run its migration. Each
  * member publishes in the membership which versions its code has, so most conditions are read from there.
  *
- * Two kinds of upgrade meet here. A `version` is always one of the user's machine. A _release_ is one of Synod itself.
+ * A `version` always refers to the user's machine. Synod itself has _releases_, and is upgraded separately.
  */
 export class SwitchConditions {
   /** If the last check has found that voters have different migrations, this describes the difference. */
@@ -36,15 +36,18 @@ export class SwitchConditions {
     return this.parts.machine.commands === 0
   }
 
-  /** `kind` is how this member's code stores the state of that version, such as `sqlite`. */
+  /**
+   * Whether all conditions for the switch hold. `kind` is how this member's code stores the state of that version, such
+   * as `sqlite`.
+   */
   allowSwitchTo(version: number, kind: string): boolean {
     const { membership } = this.parts.member.status
 
     if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
     if (this.awaitedLearners(version).length > 0) return false
 
-    // _Dialects_ are versions of the machine's library, such as SQLite, that are known to behave differently. They
-    // could give different results for the migration.
+    // The members may have versions of a library, such as SQLite, that are known to behave differently (_dialects_).
+    // They could then migrate existing data to different results.
     if (!this.isNewCluster && hasDialects(membership)) return false
 
     // No voter may lack the version, and a majority must be known to have it.
@@ -67,8 +70,9 @@ export class SwitchConditions {
     const { rules, isSupported: canRunCurrentVersion, sessions, storage } = this.parts.machine
     // Finalizing the upgrade turns on the rule that allows all SQL in migrations.
     const isFinalized = rules.allMigrations
-    // Each member opens a _session_ in the replicated state, but only once it can run that state's version. A backup
-    // has no sessions. So a state that has none, and that this code cannot run, was just restored from an old backup.
+
+    // A restored state is recognized by its lack of _sessions_, the records with which members number their commands. A
+    // backup contains none, and a member opens one only once it can run the state's version.
     const isRestored = !canRunCurrentVersion && sessions.count === 0
     if (isFinalized || isRestored || this.isNewCluster) return undefined
 
@@ -78,15 +82,16 @@ export class SwitchConditions {
   }
 
   /**
-   * Returns the learners that lack the version, except those that have long been unreachable. Updates `learnersSeen`.
+   * Returns the learners that the switch must wait for, because they lack the version and would stop at it. Those that
+   * have long been unreachable are left out. Updates `learnersSeen`.
    */
   awaitedLearners(version: number): NodeId[] {
     const { member } = this.parts
     const now = member.now()
     return outdatedLearners(member.status.membership, version).filter((learner) => {
-      const seen = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
-      this.learnersSeen.set(learner, seen)
-      return now - seen < learnerTimeoutsMax * member.electionTimeout
+      const lastSeenAt = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
+      this.learnersSeen.set(learner, lastSeenAt)
+      return now - lastSeenAt < learnerTimeoutsMax * member.electionTimeout
     })
   }
 

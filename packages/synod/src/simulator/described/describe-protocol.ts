@@ -45,6 +45,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
 
   return {
     name: description.name,
+    // Each run draws one of these cluster sizes, so a repeated one is more likely.
     sizes: description.sizes ?? (byzantine === undefined ? [3, 3, 4, 5] : [4, 4, 5, 7]),
     pace: paceOf(description),
     // A protocol that recovers from crashes does so from its disk.
@@ -54,6 +55,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
     // `frail` is the number of nodes that may lose data which they have synced. A protocol can survive that only if it
     // is told of the loss, and a user's protocol is never told.
     frail: () => 0,
+    // Draws a run's settings from the random `stream`. The key `byzantine` maps each faulty node to its behavior.
     settings: (stream, nodes) => {
       const protocol = description.settings?.(stream, nodes) ?? null
       return byzantine === undefined ? protocol : { byzantine: drawByzantine(byzantine, stream, nodes), protocol }
@@ -67,8 +69,8 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
       },
     }),
     operation: (stream) => drawInput(description, stream),
-    // The description is attached to the function `play`, where `descriptionOf` finds it. A subject that replaces
-    // `play` no longer runs that description, and so loses it.
+    // `descriptionOf` finds the description here. It is attached to `play`, and not to the subject, so that a copy of
+    // the subject with another `play` does not claim a description that it no longer runs.
     play: Object.assign(play, { description }),
   }
 }
@@ -96,7 +98,8 @@ function decidesRepeatedly<P extends Protocol<unknown, Message, Durable>, Messag
   }
   const subject = subjectOf({ ...description, invariants: [secondIndex], situations: [] })
 
-  // `pace` is the protocol's time scale in milliseconds. The trial lasts for 20 paces, with 4 operations in each.
+  // `pace` is the protocol's time scale in milliseconds. The trial lasts for 20 paces, with 4 operations in each. A
+  // second has 1000 / pace paces, which gives 4000 / pace operations.
   const seed = 1
   const operationsPerSecond = 4000 / subject.pace
   const plan = drawPlan(subject, seed, { without: 'all', duration: 20 * subject.pace, load: operationsPerSecond })

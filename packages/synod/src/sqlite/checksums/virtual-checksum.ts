@@ -13,8 +13,12 @@ import { shadowsAmong, tablesOf } from '../tables.ts'
  * old value subtracts its hash. So the sum depends only on the data, and not on how the changes are split into
  * transactions.
  *
- * The checksum is `sumAtSessionStart` plus the changes that the sessions have recorded. New sessions begin after each
- * commit or rollback, and after each migration, which the caller encloses in `unwatch` and `watch`.
+ * The checksum is `sumAtSessionStart` plus the changes that the sessions have recorded. The sessions start over at
+ * three points:
+ *
+ * - `commit` moves their changes into the sum.
+ * - `rollback` discards their changes.
+ * - Before a migration, `unwatch` moves their changes into the sum. After it, `watch` starts recording again.
  */
 export class VirtualChecksum {
   private readonly db: DatabaseSync
@@ -65,13 +69,13 @@ export class VirtualChecksum {
   /** Starts recording the tables of the current schema. */
   watch(): void {
     const shadows = shadowsAmong(tablesOf(this.db))
-    // The kind `node` is the table with an R*Tree's nodes. All other kinds belong to full-text indexes.
+    // A shadow table of the kind `node` holds an R*Tree's nodes. All other kinds belong to full-text indexes.
     this.summands = shadows.map((shadow) =>
       shadow.kind === 'node' ? treeSummand(this.db, shadow) : textSummand(shadow),
     )
 
-    // An R*Tree keeps its additional columns in a second table, which must be recorded too. For the virtual table
-    // (`owner`) named places, the two are places_node and places_rowid.
+    // An R*Tree keeps its additional columns in a second shadow table, which must be recorded too. `owner` is the name
+    // of the virtual table: the R*Tree `places` has the shadow tables `places_node` and `places_rowid`.
     const tables = shadows.flatMap(({ name, owner, kind }) => (kind === 'node' ? [name, `${owner}_rowid`] : name))
     this.restartSessions(tables)
   }

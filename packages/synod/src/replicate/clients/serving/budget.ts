@@ -54,6 +54,7 @@ export class Budget {
 
   constructor(limits: Limits) {
     this.limits = limits
+    // Until a command or query has had a result, it is expected to use up a whole connection's limit on output.
     this.commandResults = new ResultSizes(limits.connectionOutput)
     this.queryResults = new ResultSizes(limits.connectionOutput)
   }
@@ -87,8 +88,8 @@ export class Budget {
   }
 
   /**
-   * Lets the connections take turns, one call at a time, until no more calls fit. A connection that has had its turn is
-   * moved to the end of the set. A loop over a `Set` also visits what is added meanwhile, so it gets another turn.
+   * Lets the connections take turns, one call at a time, until no more calls fit. After its turn, a connection with
+   * further calls is deleted from the set and added again. That moves it to the end, where the same loop finds it.
    */
   private admitWaitingCalls(): void {
     this.isScheduled = false

@@ -66,9 +66,12 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
     },
     status: statusReader(replica),
     command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
-      // A client may send the same command through several members. Its numbers let the cluster apply it only once:
-      // `sequence` numbers the command, `lowest` is the oldest that it still waits for, and this command is not among
-      // the cluster's first `since` commands. `key` is the idempotency key, if there is one.
+      // A client may send the same command through several members. These fields let the cluster apply it only once:
+      //
+      // - `sequence` numbers the client's commands, and `lowest` is the oldest that the client still waits for.
+      // - `since` promises that this command is not among the cluster's first `since` commands. If the cluster has
+      //   forgotten a later one, that may have been this one, so it refuses the command.
+      // - `key` is the idempotency key, if there is one.
       const client = { id: clientId, sequence, lowest, since }
       const options = { key, client, remote: caller } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
@@ -76,8 +79,8 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
     query: (name, input, isLocal, step) =>
       calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
     position: () => replica.subscriptions.start(),
-    // The second argument would decode each event. The events stay encoded here, and the connection decodes them later.
-    subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (text) => text),
+    // The second argument is the decoder for events. This one leaves them encoded.
+    subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (encodedEvent) => encodedEvent),
     admin: (name, input, signal) => {
       if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)
       throw new Rejected(`this member's release has no operation named ${name}`, { code: 'undeclared' })
@@ -100,7 +103,7 @@ function rejectUnencodable(error: unknown): never {
 /** Returns `Service.status`, which keeps its last result until something changes. */
 function statusReader({ local, events, execution }: Replica): () => MemberStatus {
   let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
-  let membership: Membership | undefined
+  let lastMembership: Membership | undefined
 
   return () => {
     const { committedMembership, leader: leaderId, term } = local.status
@@ -117,13 +120,13 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
       leader !== status.leader ||
       problem !== status.problem ||
       generation !== status.generation ||
-      committedMembership !== membership ||
+      committedMembership !== lastMembership ||
       runsOnLeader !== status.runsOnLeader
     if (hasChanged) {
       const addresses = addressesIn(committedMembership)
       status = { member: status.member, leader, problem, generation, runsOnLeader, addresses }
     }
-    membership = committedMembership
+    lastMembership = committedMembership
     return status
   }
 }
