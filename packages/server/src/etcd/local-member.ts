@@ -23,7 +23,10 @@ export class LocalMember {
   readonly identity: Replicated['identity']
   /** The consensus side of the member, which orders operations and confirms reads. */
   readonly replica: Replicated['replica']
-  /** The state machine, which applies the ordered operations to the store. */
+  /**
+   * The state machine, which applies the ordered operations to the store. Its `hasCaughtUp` is false after a start,
+   * until it has served a linearizable read or one of this member's own operations.
+   */
   readonly machine: Replicated['machine']
   /** Returns the index up to which the store has applied the log. */
   readonly applied: Replicated['applied']
@@ -51,8 +54,8 @@ export class LocalMember {
   }
 
   /**
-   * Whether the store has been set back to an older state, so that no decision may depend on it. In Byzantine mode, a
-   * repair of this member's data discards the store, and this is true until the store has caught up again.
+   * Whether the store has been set back to an older state, so that no decision may depend on it. A member that has lost
+   * data is _repaired_ by its peers. In Byzantine mode, that repair begins by discarding the store.
    */
   get isRolledBack(): boolean {
     return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
@@ -82,11 +85,12 @@ export class LocalMember {
   }
 
   /**
-   * Proposes an operation that has been validated. The outcome goes to `context`, never before this method returns. An
-   * error of the store arrives through `applied`, as if the store had produced it, and a rejection through `failed`.
+   * Proposes an operation that has been validated. The outcome goes to `context`, never before this method returns.
+   * `context.applied` gets the store's result or error, and `context.failed` gets any other failure.
    */
   submit(operation: Operation, context: StoreContext): void {
-    // A newer kind of operation may first need a higher "cluster level", which says what all members can apply.
+    // A newer kind of operation may first need a higher "cluster level", which says what all members can apply. If that
+    // is impossible, or the operation exceeds a limit, it is refused with an error as if the store had produced it.
     const refused = checkAndRaiseLevel(this, operation)
     if (refused !== undefined) {
       setImmediate(() => context.applied(refused))

@@ -296,7 +296,7 @@ export const messages = {
     /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
     tolerance: [1006, 'int64'],
     leaderPriority: [1007, 'uint64'],
-    /** The latest round-trip time to each connected peer. */
+    /** The shortest recent round-trip time to each reachable peer. */
     roundTrips: [1008, 'synod.PeerRoundTrip[]'],
     /** Scheduled backups are `ok`, `failing` or `overdue`. Empty if this member has none. */
     backups: [1009, 'string'],

@@ -6,7 +6,7 @@ export type Outcome =
    */
   | { readonly type: 'answer'; readonly answer: unknown; readonly strict?: true }
   | Thrown
-  /** The command was applied. Its answer was too long to be kept in a snapshot. */
+  /** The command was applied, but its answer was not kept for a retry, for example because it was too long. */
   | { readonly type: 'forgotten' }
   /**
    * The command did not run, because Synod could not make sure that it takes effect only once:
@@ -29,8 +29,11 @@ export interface Thrown {
   /** Set if the code or the data could not be kept. */
   readonly isIncomplete?: true
   /**
-   * Set if the error was read from the log, and so is the same on every member. Otherwise each member has run the
-   * command itself, and one with other code may not have thrown. The members then vote on whether to reject it.
+   * Set if only the leader has run the command (`execution: 'leader'`), and has put this error into the log. All
+   * members then see the same error.
+   *
+   * Normally each member runs a command itself, and it may throw on only some of them. So for an error without this
+   * flag, the members may have to vote on whether the command is rejected.
    */
   readonly isLogged?: true
 }

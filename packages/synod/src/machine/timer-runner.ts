@@ -15,8 +15,8 @@ import { decodeValue } from './values.ts'
  * In the methods below, `entry` is the log entry that holds the operation, and `time` is the clock of the member that
  * has proposed it. `state.clock` is the cluster's time so far. It never goes back, so the later of the two counts.
  *
- * The _guard_ has the last word on whether a command is applied or rejected, and may stop this member. The _observer_
- * is only told what has happened.
+ * Members with different code may disagree on whether a command throws. The _guard_ therefore decides whether it is
+ * applied or rejected, and may have the members vote, or halt this one. The _observer_ is only told what has happened.
  */
 export class TimerRunner {
   private readonly state: CommandHost
@@ -30,8 +30,8 @@ export class TimerRunner {
   }
 
   /**
-   * Applies the command of the earliest timer, if that is due. `isAmongDialects` is set if the members' libraries, such
-   * as SQLite, were known to behave differently.
+   * Applies the command of the earliest timer, if that is due. `isAmongDialects` is only passed on to the command. It
+   * says that the members' SQLite versions behave differently, so that SQL which depends on the difference is refused.
    */
   fire(entry: Entry, time: number, isAmongDialects: boolean): void {
     const { timers } = this.state.system
@@ -52,8 +52,8 @@ export class TimerRunner {
   }
 
   /**
-   * Removes a timer whose command was rejected. Once the cluster has been upgraded to the rule `keptTimers`, the timer
-   * is kept in a list of failed ones. Before that, it is deleted.
+   * Removes a timer whose command was rejected, and keeps it in a list of failed ones. Earlier releases have no such
+   * list. So until an upgrade of the cluster turns on `rules.keptTimers`, the timer is simply deleted.
    */
   fail(timer: TimedRow, time: number, outcome: Thrown): void {
     const { observer, guard } = this.parts
@@ -62,7 +62,7 @@ export class TimerRunner {
 
     if (this.state.rules.keptTimers) {
       const failedAt = Math.min(Math.max(this.state.clock, time), clockMax)
-      // `fail` returns the older failed timers that it has dropped to make room.
+      // `timers.fail` returns the older failed timers that it has dropped to make room.
       for (const { name } of timers.fail(timer, failedAt, outcome)) observer?.timerDropped?.(name)
     } else {
       timers.pending.deleteFirst()

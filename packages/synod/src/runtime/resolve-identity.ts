@@ -5,6 +5,7 @@ import { startTimeout } from '../platform/index.ts'
 import { askSeeds, isWaitingForThisMember, type Discovery, type SeedReport } from './seeds.ts'
 import { storedIdentity } from './stored-identity.ts'
 
+/** `Discovery` has this member's peer URL and engine, and the _seeds_: the peer URLs of the members to ask. */
 export interface IdentityOptions extends Discovery {
   /** The identity of an initial member, or undefined if this member was added to a running cluster. */
   readonly initial: MemberIdentity | undefined
@@ -17,7 +18,7 @@ export interface IdentityOptions extends Discovery {
 /** Why a member cannot join. Wherever `failures` appears, it has a line for each seed that did not respond. */
 export type JoinFailure =
   | { readonly code: 'no-seeds' }
-  /** Fewer than `witnesses` seeds gave the same response. */
+  /** Fewer than `witnesses` seeds gave the same response. That number is 1, unless members may be Byzantine. */
   | { readonly code: 'no-agreement'; readonly failures: readonly string[]; readonly witnesses: number }
   | { readonly code: 'several-clusters'; readonly seeds: readonly string[] }
   /** The cluster has no member at this process's peer URL. */
@@ -56,14 +57,16 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
   const deadline = performance.now() + joinTimeoutMs
   for (;;) {
     const report = await askSeeds(options)
+    // `newest` is the most up-to-date response on which enough seeds agree. `self` is the member that it lists at this
+    // process's peer URL.
     const { newest, self, failures } = report
     const isTimeUp = performance.now() > deadline
 
     if (newest !== undefined && self !== undefined) {
       // After a disaster recovery, the old cluster may still be running beside the recovered one, and both may list
       // this member. If only some seeds have responded, they may all belong to the old cluster. So this process joins
-      // at once only if every seed has responded, or the cluster is clearly waiting for it. Otherwise it keeps asking,
-      // and settles for this cluster when the time is up.
+      // at once only if every seed has responded, or the cluster lists it as a learner that has never started.
+      // Otherwise it keeps asking, and settles for this cluster when the time is up.
       const mayJoin = isTimeUp || failures.length === 0 || isWaitingForThisMember(newest, options)
       if (mayJoin) return joinAs(self, newest, options)
     }

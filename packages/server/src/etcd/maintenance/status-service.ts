@@ -26,8 +26,9 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const { status: engineStatus, slowSyncTime = 0 } = etcd.member.replica
   const { leader, term, decided, membership } = engineStatus
 
-  // The failure detector has a level of suspicion, phi, for each peer that this member hears from regularly. `phis`
-  // assumes that only a leader hears from all peers. In Byzantine mode every member does, so each passes as `leading`.
+  // Phi says how strongly this member suspects that a peer has failed. With `leading`, `phis` returns it for all peers,
+  // and otherwise only for the leader, because a follower hears from nobody else. In Byzantine mode, every member hears
+  // from all peers, so `leading` is set on followers too.
   const hearsFromAll = engineStatus.leading || etcd.member.faultModel.isByzantine
   const phis = etcd.peers?.phis({ leading: hearsFromAll, leader, membership }, etcd.member.identity.self) ?? []
 

@@ -40,6 +40,10 @@ export class AuditFile {
   failures = 0
   private readonly path: string
   private readonly log: Logger
+  /**
+   * Holds the records in two stages. New ones wait for the next batch. `startBatch` joins them into `queue.batch`, the
+   * bytes to write, from which a write removes what it has written.
+   */
   private readonly queue: AuditQueue
   /** Whether the first flush has found out if the path leads to a regular file or a stream. */
   private isExamined = false
@@ -70,6 +74,7 @@ export class AuditFile {
 
   append(record: object): void {
     if (this.queue.isFull) {
+      // Log only the first of a series of dropped records. From then on, the queue has a gap.
       if (!this.queue.hasGap) this.log.error(`dropping audit records, because too many are waiting for ${this.path}`)
       this.queue.countDropped()
       return

@@ -72,20 +72,20 @@ type Env = MultiPaxosEnvironment & Partial<AsksReads>
  */
 export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Env, EnginePast> {
   const nodes = nodeNames(bounds.servers)
-  const { ballots, rounds, alpha, elections, begin = 0 } = bounds
+  const { ballots, rounds: heartbeatRounds, alpha, elections, begin = 0 } = bounds
   const { crashes, duplicates, canvass, checkQuorum, lateDisk } = bounds
   const options: MultiPaxosOptions = { ...defaultMultiPaxosOptions, alpha }
   const membership = simpleMembership(nodes)
   // The scripted events that run before the search, and those that the search leaves out.
-  const { events: before = [], excluded } = beginnings[begin - 1] ?? {}
+  const { events: scriptedEvents = [], excluded } = beginnings[begin - 1] ?? {}
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
   const make = (env: MultiPaxosEnvironment): MultiPaxos => {
-    // With the bound `distant`, the environment reports slow links to the server.
-    const linked = withLinks(env, bounds)
-    const filtered = rounds > 0 ? linked : withoutHeartbeats(linked)
-    return canvass ? new MultiPaxos(filtered, options) : new WithoutCanvass(filtered, options, nodes)
+    // If the bounds have `distant` (one of the `EngineFeatures`), the server is told that its links are slow.
+    const envWithLinks = withLinks(env, bounds)
+    const serverEnv = heartbeatRounds > 0 ? envWithLinks : withoutHeartbeats(envWithLinks)
+    return canvass ? new MultiPaxos(serverEnv, options) : new WithoutCanvass(serverEnv, options, nodes)
   }
 
   return {
@@ -111,14 +111,14 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       // The requests from outside: proposals, reads, leadership transfers and membership changes.
       inputs: engineInputs(nodes, bounds),
-      // The search stops at a server that is beyond the bounds.
+      // `within` keeps the search from states beyond the bounds, and `fires` from timeouts that cannot matter. Each has
+      // a text that tells the user what it has left out.
       within: (state) => isWithin(state, bounds),
-      // `withinText` and `firesText` tell the user what `within` and `fires` have left out.
-      withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
+      withinText: `round ${ballots} of ballots or ${heartbeatRounds} rounds of heartbeats${entriesText(bounds)}`,
       fires: (timer, state) => canTimerMatter(timer, state, bounds),
       firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
     },
-    before,
+    before: scriptedEvents,
     // Dead messages can no longer have an effect, so dropping them saves states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }

@@ -33,12 +33,11 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     const value = acceptedAt(state, slot)?.value
     return value && `${value.term} ${value.command?.origin} ${value.command?.sequence}`
   },
-  // These two tell the invariants when a forgotten promise can no longer elect anyone. `latest` is the point by which
-  // voters would judge this member as a candidate, and `latestDecided` is that of the newest decision that it knows of.
-  // For example, a candidate of round 3 can no longer win once a value of round 4 has been decided.
+  // A promise that a member has forgotten is harmless once its candidate can no longer win. The invariants find that
+  // out by comparing `latest`, the round in which a member may be a candidate, with `latestDecided`, the round of the
+  // newest decision. For example, a candidate of round 3 can no longer win once a value of round 4 has been decided.
   //
-  // Both return a round and a log index, because Raft compares both. A Multi-Paxos candidate can win with a short log,
-  // so here only the round counts, and the index is always 0.
+  // Both return a pair of a round and a log index. Only Raft needs the index, so here it is always 0.
   latest: ({ promised }) => {
     // A ballot with an empty ID belongs to no candidate.
     const round = promised.id === '' ? 0 : promised.round

@@ -17,11 +17,11 @@ export interface RequestedChange {
 
 /** Draws the additions and removals of members that a run makes while other faults are being injected. */
 export const pbftAdministration: Administration = {
-  // Draws one change for each of the given times. `drawChange` appends the nodes that it adds to `allNodes`.
-  draw: (stream, times, { nodes }) => {
-    const allNodes = [...nodes]
+  draw: (stream, times, { nodes: initialNodes }) => {
+    // This list grows whenever `drawChange` draws an addition.
+    const allNodes = [...initialNodes]
     return times.map((at) => {
-      const addedCount = allNodes.length - nodes.length
+      const addedCount = allNodes.length - initialNodes.length
       return drawChange(stream, at, allNodes, addedCount)
     })
   },
@@ -35,17 +35,17 @@ export const pbftAdministration: Administration = {
  * Draws the addition or removal of a member. `allNodes` lists all nodes so far, of which `addedCount` were added after
  * the start. A newly added node is appended to it.
  *
- * In the result, `newcomers` are the machines to start for the change. The simulator picks one of `nodes` for the
- * request, but `ConsentRun` ignores that choice and asks the voters.
+ * In the result, `newcomers` are the machines to start for the change, and `operation` is the `RequestedChange`.
  */
 function drawChange(stream: RandomState, at: number, allNodes: NodeId[], addedCount: number): AdminOperation {
   const oneIn = (n: number): boolean => choose(stream, n) === 0
 
   const few = oneIn(5)
+  // Every operation must list the nodes that may receive it. PBFT's runs ignore this list, and ask the voters instead.
   const nodes = [...allNodes]
   const nodeToRemove = present(allNodes[choose(stream, allNodes.length)], 'a cluster has nodes')
   // A new machine starts within one `pace`, which is a second. With null, it never starts.
-  const startDelay = oneIn(10) ? null : choose(stream, pace)
+  const startDelayMs = oneIn(10) ? null : choose(stream, pace)
 
   const isRemoval = addedCount >= addedNodesMax || oneIn(2)
   if (isRemoval) {
@@ -58,5 +58,5 @@ function drawChange(stream: RandomState, at: number, allNodes: NodeId[], addedCo
   const type = oneIn(4) ? 'addLearner' : 'addVoter'
   // `contact` is a member's metadata. This one has only its format version.
   const change = { type, id, contact: '{"v":1}' }
-  return { at, nodes, type, newcomers: [{ id, after: startDelay }], operation: { change, few } }
+  return { at, nodes, type, newcomers: [{ id, after: startDelayMs }], operation: { change, few } }
 }

@@ -6,8 +6,9 @@ import { faultsOf, type PbftState } from '../../protocols/pbft/index.ts'
 // configuration. PBFT tolerates f faulty voters out of 3f + 1.
 
 /**
- * The current voters, and the sets of voters that can replace them without any further consent. A membership change
- * needs the consent of a quorum of voters, but it takes effect in several stages, which then follow by themselves.
+ * The sets of voters that the cluster may have without any further request from an administrator. A change takes effect
+ * in stages, so there are three: the current voters, those that have been agreed on to replace them, and the latter
+ * together with the joining members that are ready to vote.
  */
 export function possibleVoterSets({
   replicas: voters,
@@ -34,9 +35,9 @@ export function canVerify(self: NodeId, knownVoters: readonly NodeId[], honestRu
 }
 
 /**
- * Whether a removal keeps PBFT's assumption intact. The honest voters that are `staying` must be more than twice as
- * many as the faulty ones among the present `voters`. With seven voters of which two are faulty, all five honest ones
- * must therefore stay.
+ * Whether a removal keeps PBFT's assumption intact. `voters` are the present voters, and `staying` are those that would
+ * remain. If f of the present voters are faulty, PBFT needs 3f + 1 in all, so more than 2f honest ones must stay. With
+ * seven voters of which two are faulty, that is all five honest ones.
  *
  * With one faulty voter, any removal may be requested, because the engine itself refuses to go below four voters.
  */

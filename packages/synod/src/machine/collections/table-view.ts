@@ -18,7 +18,11 @@ export interface TableAccess {
   limitsIteration?(): boolean
 }
 
-/** A side of a place in the order of keys. A forward iteration takes the rows `after` its place. */
+/**
+ * A side of a _boundary_, which is a place between two keys. A boundary is given as a function (`IsBefore`) that is
+ * true for the keys before it. With the keys 1 to 4, `(key) => key < 3` lies between 2 and 3. From there, a forward
+ * iteration takes the side `after`, and yields 3 and 4. A backward one takes the side `before`, and yields 2 and 1.
+ */
 type Side = 'before' | 'after'
 
 /**
@@ -68,7 +72,8 @@ export class TableView implements Table<TableKey, unknown> {
       throw new TypeError(`range has no option ${unknownOption}: use from, to, prefix or reverse`)
     for (const bound of [from, to, prefix]) if (bound !== undefined) checkKey(bound, this.#name)
 
-    // The keys with a prefix are adjacent, and the prefix itself is the first of them. So a prefix limits both ends.
+    // The range lies between two boundaries. A prefix limits both of them, because the keys with a prefix are adjacent,
+    // and the prefix itself is the first of them.
     const isBeforePrefix = (key: TableKey): boolean => prefix !== undefined && compareKeys(key, prefix) < 0
     const isBeforeStart: IsBefore = (key) => {
       if (from !== undefined && compareKeys(key, from) < 0) return true
@@ -92,7 +97,7 @@ export class TableView implements Table<TableKey, unknown> {
 
   /**
    * Yields the entries on one side of the boundary `start`, nearest first, and stops at the first key that `isOutside`
-   * the range. A _boundary_ is a place between two keys, given as a function that is true for the keys before it.
+   * the range.
    *
    * The outer loop fetches a few rows from the tree, and the inner loop yields them. The caller may change the table
    * between two entries. The fetched rows are then stale, so the outer loop fetches again, from the last key yielded.
@@ -115,6 +120,7 @@ export class TableView implements Table<TableKey, unknown> {
         const key = keyAt(row, 0)
         if (isOutside(key)) return
 
+        // This throws if the iteration has read so much that it seems endless.
         budget?.spend(row, tree)
         // Move the boundary past this key, in the direction of the iteration.
         boundary = boundaryBeside(key, side)

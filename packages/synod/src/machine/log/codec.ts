@@ -6,6 +6,10 @@
  * and 1 use the _earlier_ encoding, and later levels the _plain_ one. The writer follows the cluster's level. The
  * reader accepts both encodings, because the log may be old, and operations are in flight while the level is raised.
  *
+ * Old releases must be able to read the earlier encoding, so it _disguises_ newer operations as ones that they know.
+ * For example, a _note_ (a message to the other members) is written as a command of session 0. That session never
+ * exists, so an old release skips it. `undisguised` returns the real operation.
+ *
  * @module
  */
 import { assert, Malformed, Reader, type Writer } from '../../core/index.ts'
@@ -59,8 +63,8 @@ export function nextOperation(input: Reader): boolean {
 }
 
 /**
- * Reads an operation as it is written. The earlier encoding disguises some operations as others, so pass the result to
- * `undisguised` to get the real one. Throws `Malformed`.
+ * Reads an operation as it is written, which may be in disguise. Throws `Malformed`, also if bytes are left before the
+ * reader's `end`.
  */
 export function readWritten(input: Reader): Operation {
   const kind = input.u8()
@@ -104,8 +108,8 @@ function mayBeNote(view: DataView, start: number): boolean {
   const kind = view.getUint8(start)
   if (!isEarlierCommand(kind)) return kind !== commandKind && kind !== runKind && kind !== inputsKind
 
-  // The earlier encoding disguises a note as a command of session 0. The session's number directly follows the kind.
-  // Only its low four bytes are tested, which is enough to rule out other commands.
+  // An earlier command may be a disguised note if its session is 0. The session's number directly follows the kind.
+  // Only its low four bytes are tested. If that lets a real command through, `readNote` drops it.
   const sessionAt = start + 1
   return sessionAt + 4 <= view.byteLength && view.getUint32(sessionAt, true) === 0
 }

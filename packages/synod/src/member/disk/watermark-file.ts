@@ -29,8 +29,9 @@ export interface StoredWatermarks {
    */
   readonly isReverted: boolean
   /**
-   * The epochs up to this one are _settled_: they are never used again, and `runs` need not list their runs. So if a
-   * peer names an unlisted run from a settled epoch, that is no sign of a revert.
+   * Normally, a peer that names a run which is missing from `runs` has revealed a revert. But that list drops old runs,
+   * and starts over after a loss of data. So the epochs up to this one are _settled_: a run from one of them may be
+   * missing, and no new run uses them again.
    */
   readonly settledEpoch: number
   /** The latest runs, oldest first, each with the position that its journal reached. */
@@ -57,7 +58,8 @@ export function checkJournalOwner(
 ): JournalUnreadable | undefined {
   if (stored === undefined) return undefined
 
-  // Each segment's seed derives from that of segment 1, and `seedOf(1, …)` computes it back.
+  // Each segment file has a seed in its head, which derives from that of segment 1. `seedOf(1, head)` computes the seed
+  // of segment 1 back from it, so all segments of one journal give the same result.
   const foreign = segments.find((head) => seedOf(1, head) !== stored.journalSeed)
   if (foreign === undefined) return undefined
   return new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
@@ -78,7 +80,7 @@ export function historyBefore(
   { segments, items, position }: Scan<unknown>,
 ): StoredWatermarks {
   const journalSeed = seedOf(1, present(segments[0], 'an open journal has a segment'))
-  // A hole is a stretch of missing records.
+  // `items` lists what was found in the journal, in order. A hole is a stretch of missing records.
   const isEndLost = items.at(-1)?.type === 'hole'
   const freshHistory = {
     diskId,
@@ -89,8 +91,9 @@ export function historyBefore(
     peers: stored?.peers ?? new Map(),
   }
 
-  // If the journal has lost its end, the member already knows that it lacks data, and will get it from its peers. There
-  // is no need to check the earlier runs after that, so the history starts over, with all their epochs settled.
+  // If the journal has lost its end, the member already knows that it lacks data, and will get it from its peers. The
+  // earlier runs need no more checking then, so the history starts over. That includes a reverted directory, because
+  // its journal never reaches `expectedPosition`.
   const lastRun = stored?.runs.at(-1)
   if (stored === undefined || lastRun === undefined || isEndLost) return freshHistory
 

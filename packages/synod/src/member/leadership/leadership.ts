@@ -147,8 +147,9 @@ export class Leadership {
    */
   update(): void {
     const { status, state, timers } = this.core
-    // `condition` is this member's own health. `isShared` is true if the members exchange health reports. The stage
-    // `installing` means that this member is replacing its state with a snapshot.
+    // A member is _unfit_ to lead if its disk is full, if it is a follower that is stopping, if it is installing a
+    // snapshot, or during its back-off. `condition` is this member's own health, and `isShared` is true if the members
+    // exchange health reports.
     const { condition, isShared } = this.health
     const isStoppingFollower = isShared && condition === 'stopping' && !status.leading
     const isUnfit =
@@ -168,8 +169,8 @@ export class Leadership {
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
     const { leader, leading, decided } = this.core.status
-    // Count down the back-off. It starts over as long as the new leader has committed nothing either. Otherwise two
-    // members that both cannot commit could keep taking turns.
+    // Count down the back-off. It starts over as long as the new leader has committed nothing either, which means that
+    // the commit index (`decided`) has not moved. Otherwise two members that cannot commit could keep taking turns.
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledCommitIndex
     if (this.backOffChecksLeft > 0)
       this.backOffChecksLeft = isSuccessorStalled ? backOffChecks : this.backOffChecksLeft - 1
@@ -249,26 +250,23 @@ export class Leadership {
   }
 
   /**
-   * Decides the rule for one of the `reportedHandicaps`. Each of the handicap's three fields may add a requirement:
-   *
-   * - Without `countsForQuorum`, as for a full disk, the other voters must be a quorum by themselves.
-   * - If the `exit` is `transfer`, as for a member that is stopping, there must be a healthy successor.
-   * - With `mayFollowLeadership` (leading may be the cause, as with lag), that successor must also be willing to lead,
-   *   and this member must not be resting.
+   * Whether this leader should make way for one of the `reportedHandicaps`. The table in handicaps.ts gives each of
+   * them the three fields that are tested here.
    */
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
     // With some handicaps, such as a full disk, this member could not help its successor to commit. The other voters
     // must then be a quorum without it.
     if (!countsForQuorum && !this.otherVoters.areQuorum()) return false
 
-    // If the leader would even resign for this handicap, any successor that an election finds will do.
+    // The other exits may end in resigning, and then any successor that an election finds will do.
     if (exit !== 'transfer') return true
 
     // Otherwise it leaves only by a transfer, so there must be a healthy voter to take over.
     const mayBeCausedByLeading = mayFollowLeadership === true
     if (!mayBeCausedByLeading) return this.handover.successors.length > 0
 
-    // A voter that declines to lead has had such a handicap too, and would be no better. Some voter must be willing.
+    // Leading itself may have caused this handicap, as with lag. A voter that declines to lead would be no better, so
+    // some successor must be willing. And this member must not be resting from the last time that it made way.
     const declines = (id: NodeId): boolean => this.health.peers.reportOf(id)?.candidacy.declines === true
     return !this.isResting && !this.handover.successors.every(declines)
   }

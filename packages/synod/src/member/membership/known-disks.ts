@@ -152,6 +152,7 @@ export class KnownDisks {
       return { code: 'busy', message: `member ${self} does not know member ${hello.from} yet` }
     }
 
+    // `contacts` has each member's metadata, which may record its disk ID.
     const known = diskIn(membership.contacts, hello.from) ?? this.diskOf(hello.from)
     if (known !== undefined && known !== hello.diskId) {
       return { code: 'lost-disk', message: `member ${hello.from} is registered with another disk` }
@@ -168,9 +169,9 @@ export class KnownDisks {
    * Checks the disk of a peer that was accepted as a non-member, and has since turned out to be a member. Returns false
    * if the peer is known with another disk.
    *
-   * If no disk is known, this one is accepted at once, and saved in the background. A crash may then lose the saved ID.
-   * That is safe, because the peer cannot vote until a membership makes it a voter, and that membership records its
-   * disk.
+   * If no disk is known, this one is accepted at once. Unlike `greeted`, this does not wait until the ID is saved, so a
+   * crash may lose it. That is safe: the peer cannot vote before a membership makes it a voter, and that membership
+   * records its disk too.
    */
   checkDisk(id: NodeId, disk: string): boolean {
     const known = diskIn(this.dependencies.membership.contacts, id) ?? this.diskOf(id)
@@ -253,11 +254,12 @@ export class KnownDisks {
       return
     }
 
-    // If nothing has changed since the write in progress began, it is enough to wait for that write. On a slow disk
-    // this is essential: handshakes time out and are repeated there, and none would succeed if each needed a new write.
+    // Without unwritten changes, a write is in progress, and it covers everything. What happens depends on the disk:
     //
-    // On a fast disk, the callback gets a write of its own anyway. That write is unnecessary but harmless. It has to
-    // stay because the simulator's saved runs include it, and would no longer replay without it.
+    // - On a slow disk, the callback waits only for that write. Handshakes time out and are repeated there, and none
+    //   would succeed if each needed a new write.
+    // - On a fast disk, it waits for the next write, like any other callback. That extra write is unnecessary, but the
+    //   simulator's saved runs include it, and would no longer replay without it.
     if (!this.hasUnwrittenChanges && this.isDiskSlow) {
       this.waitingForCurrentWrite?.push(callback)
       return

@@ -85,8 +85,9 @@ export class DelegatedProofOfStake
     // that slot (`activation.ts`).
     activate(this)
 
-    // `followBestBranch` chooses the head, and reports the blocks that it newly decides. The host has forgotten those
-    // that were decided before a restart, so they are reported again afterward.
+    // The host has forgotten the decisions from before a restart, so report them again. `followBestBranch` chooses the
+    // head, and may decide further blocks. Those are reported only later, once they are durable, so the host still gets
+    // all decisions in order.
     const decidedBefore = this.state.decided.length
     followBestBranch(this)
     for (let height = 1; height <= decidedBefore; height++) reportDecided(this, height)

@@ -142,7 +142,7 @@ export const p2c: Invariant<MultiPaxosNode> = {
       chosen: Accepted | undefined
     }
     const slots = new Map<Index, Slot>()
-    // This invariant examines the disks. There, the last decided slot is in the field `claimed`.
+    // This invariant examines the disks. A durable state has its last decided slot in `claimed`, and not in `decided`.
     const visitNew = trackNewlyAccepted(({ durable: { log, compacted, claimed } }) => ({
       log,
       compacted,
@@ -168,8 +168,8 @@ export const p2c: Invariant<MultiPaxosNode> = {
           return `in slot ${slot} ${valueText(chosen.value)} was chosen in ${ballotText(chosen.ballot)}, and ${node.id} accepts ${valueText(value)} in ${name}`
         }
 
-        // Otherwise, see whether this vote completes a quorum. Only a node that has decided to within α slots of this
-        // one knows the slot's electorate.
+        // Otherwise, see whether this vote completes a quorum. The slot's electorate was chosen at least α slots
+        // earlier, so ask a node that has decided that far. With α = 2, the electorate of slot 10 needs slot 8.
         const informed = nodes.find(({ state, alpha }) => state.memberships.length > 0 && state.decided >= slot - alpha)
         if (informed === undefined) return undefined
         if (!isQuorum(electorateAt(informed.state, slot, informed.alpha), [...votes.by])) return undefined
@@ -258,14 +258,15 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   watch: () => {
     // The last slot that was checked, on any leader.
     let lastChecked = 0
+    // The last slot that any member has decided, as a leader or not.
     let lastDecidedAnywhere = 0
     const seenNodes = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
-      // `decidedBefore` is the last slot that any member had decided before this event. For later slots, the votes are
-      // counted more strictly (see `countsAsHolder`).
+      // `decidedBefore` is the last slot that any member had decided before this event. For later slots, this leader is
+      // the first to decide, and its votes are counted more strictly (see `countsAsHolder`).
       //
-      // The model checker shows each state without its history. So when a node is seen for the first time, it is
-      // unknown what was decided before, and `Infinity` selects the lenient count for every slot.
+      // On the first sight of a node, it is unknown what was decided before. That is always so in the model checker,
+      // which shows each state without its history. `Infinity` then says that no slot is decided for the first time.
       const decidedBefore = seenNodes.has(id) ? lastDecidedAnywhere : Infinity
       seenNodes.add(id)
       lastDecidedAnywhere = Math.max(lastDecidedAnywhere, state.decided)

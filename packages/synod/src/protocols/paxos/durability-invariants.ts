@@ -9,16 +9,22 @@ import type { PaxosState } from './state.ts'
 // An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
 // called after each event with the node that handled it, and returns a description of the violation or undefined.
 
-/** What `ballotsAreNew` remembers about a proposer. A ballot consists of a round and its proposer's ID. */
+/**
+ * What `ballotsAreNew` remembers about a proposer. A ballot consists of a round and its proposer's ID.
+ *
+ * Suppose that a proposer has written round 3 to its disk, and then begins round 4. Now `begun` is 4, and `lastDurable`
+ * is 3. If it crashes before the next write, it may begin round 4 again, but not round 3.
+ */
 interface RoundHistory {
   /** The last round that the proposer has begun in this incarnation, or 0 if none. */
   readonly begun: number
   /** The highest round that the proposer has begun and written to its disk, in any incarnation. */
   readonly lastDurable: number
+  /** How often the node has started. */
   readonly incarnation: number
 }
 
-/** Brings a proposer's history up to date after an event. */
+/** Brings a proposer's history up to date after an event. `durable` is the state that a crash would leave. */
 function historyAfter(before: RoundHistory, { state, durable, incarnation }: PaxosNode): RoundHistory {
   const begunEarlier = incarnation === before.incarnation ? before.begun : 0
   const begun = state.attempt?.ballot.round ?? begunEarlier

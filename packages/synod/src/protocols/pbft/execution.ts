@@ -57,16 +57,17 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
   // can accept that pre-prepare now.
   acceptProposed(pbft, sequence + 1)
 
-  // If this replica has signed the request, it is ordered after everything that was decided before the signing. So the
-  // reads that began before the signing can be served now.
+  // A read must see everything that was decided before it began. Suppose that this replica began a read, and then
+  // signed this request. The request is ordered after all those decisions, so the read can be served at `sequence`.
   if (request?.command.origin === env.self) {
     // Each replica numbers its own requests. That number is unrelated to `sequence`, the position in the total order.
     const requestNumber = request.command.sequence
     answerReadsBefore(pbft, requestNumber, sequence)
   }
 
-  // A replica that has lost data on its disk abstains until the cluster is past all votes that it may have forgotten.
-  // It finds out where that is from the decision on a request that it has signed since the loss.
+  // This matters only to a replica that has lost data on its disk. It abstains until the cluster is past all votes that
+  // it may have forgotten. To learn how far those can reach, it signs a new request, and sees at which view and
+  // sequence number that is decided (repair.ts).
   if (request !== undefined) learnLostVoteBound(pbft, certificate, request)
 
   const isCheckpoint = sequence % options.checkpointInterval === 0
@@ -81,6 +82,7 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
  * for the null request, for a replica's metadata, or for a request that had no effect, such as a duplicate.
  */
 export function reportDecision({ state, env }: PbftContext, sequence: number): void {
+  // `executed` is false for a request that had no effect, and the content `operations` marks one for the state machine.
   const { certificate, request, executed } = present(entryAt(state, sequence), 'a decided request must be in the log')
   const isCommand = executed && request?.content === 'operations'
   env.decide(sequence, certificate.view, isCommand ? request.command : undefined)

@@ -6,8 +6,9 @@ import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './valid
 
 // Keeps the node's chain up to date. The "head" is the last block of the branch that the node follows.
 //
-// A block becomes final in two steps. First, the validators' votes "finalize" a checkpoint, whose `root` is the ID of a
-// block. Then the node "decides" the blocks up to that one, and removes the branches that conflict with them.
+// Time is divided into slots, which are grouped into epochs. A checkpoint names an epoch, and the ID of the block at
+// which it begins (its `root`). A block becomes final in two steps. First, the validators' votes "finalize" a
+// checkpoint. Then the node "decides" the blocks up to its root, and removes the branches that conflict with them.
 //
 // `state.open` lists the blocks that are not decided yet. `state.candidates` is the fork choice's cache of those
 // blocks. Whenever a block is removed, the cache must be set to undefined, and the fork choice then rebuilds it.
@@ -21,9 +22,8 @@ export function updateHead(node: Validator): void {
 function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
   for (;;) {
-    // `bestHead` is the fork choice: it returns the head of the heaviest branch from the latest justified checkpoint.
-    // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, stay at the last
-    // decided block.
+    // `bestHead` is the fork choice: it prefers the branch with more stake behind it. It needs the block of the
+    // finalized checkpoint, which may not have arrived if an operator has supplied that checkpoint.
     const best = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
     if (best === chain.head) return
 
@@ -32,8 +32,8 @@ function followHeaviestBranch(node: Validator): void {
     if (change !== undefined) reportAdopted(node, change.kept)
     if (best === chain.head) return
 
-    // A block's payments are checked only when the head moves onto it. The move has found an invalid block and removed
-    // it, so choose again.
+    // The head has not reached `best`. A block's payments are checked only when the head moves onto it, and this move
+    // has found an invalid block and removed it. So choose again.
     state.candidates = undefined
   }
 }
@@ -57,7 +57,7 @@ function advanceFinality(node: Validator): void {
 /** A restart restores all stored blocks. This removes again the branches that conflict with the decided blocks. */
 export function dropDeadBranches(node: Validator): void {
   const { chain, state } = node
-  // Only the descendants of the last decided block stay open.
+  // Only the descendants of the last decided block, which `above` returns, stay open.
   const open = above(node, lastDecided(node).block.id).map(({ block }) => block.id)
 
   const alive = new Set([...state.decided, ...open])

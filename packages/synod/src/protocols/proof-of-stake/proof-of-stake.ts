@@ -86,7 +86,7 @@ export class ProofOfStake
     state.slot = slotAt(env.date(), options)
     // A restart has restored all stored blocks, including the branches that conflict with the decided blocks.
     dropDeadBranches(this)
-    // Resume from the stored checkpoint, or from the last decided block if that is later.
+    // Set the finalized checkpoint: keep the stored one, or take the last decided block if that is later.
     resumeFromCheckpoint(this, state.finalized)
 
     state.awaitsCheckpoint = wasAwayTooLong(this)
@@ -180,7 +180,7 @@ export class ProofOfStake
     const slot = slotAt(env.date(), options)
     state.slot = slot
 
-    // A slot's worth of time has passed on our timer, which is evidence that the clock is right to have advanced.
+    // Our timer has run for a slot, so the confirmed slot may advance too (see `checkClock`).
     if (slot > previousSlot) confirmByTimer(this)
     this.checkClock()
     updateHead(this)
@@ -200,14 +200,15 @@ export class ProofOfStake
   }
 
   /**
-   * The wall clock may be wrong, so the node tracks which slot has certainly begun (`clock.ts`). This updates that
-   * slot, and undoes whatever the node accepted while its clock was ahead.
+   * `state.slot` comes from the wall clock, which may be wrong. So the node also tracks a "confirmed" slot, one that
+   * has certainly begun (`clock.ts`). This advances it to the slot for which two thirds of the stake have signed
+   * something, and undoes whatever the node accepted while its clock was ahead.
    */
   private checkClock(): void {
     confirmBySignatures(this)
     dropFutureBlocks(this)
 
-    // `timely` is the block that has extra weight for arriving on time, and loses it if its slot is now in the future.
+    // `timely` is the block that `boostIfTimely` has given extra weight. It loses that if its slot is in the future.
     // A block may arrive slightly before its slot, so the next slot does not count as the future.
     const { state } = this
     if (state.timely !== undefined && state.timely.slot > state.slot + 1) state.timely = undefined

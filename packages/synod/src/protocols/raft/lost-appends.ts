@@ -27,13 +27,13 @@ export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Prog
   const oldest = progress.inflight[0]
   if (oldest === undefined) return false
 
-  // Reads can start many rounds in a short time. To be sure that a whole heartbeat interval has passed, the append must
-  // be older than the heartbeat before the latest one.
+  // First, enough time must have passed. Reads can start many rounds in a short time, so only heartbeats show that: the
+  // leader must have sent two since the append. `heartbeatRounds.previous` is the round of the second-latest one.
   const isRecent = oldest.round >= raft.state.heartbeatRounds.previous
   if (isRecent) return false
 
-  // As in the diagram, the response must be at least two rounds later than the append. It need not be to the latest
-  // round, because a distant follower's responses always arrive after a further round has begun.
+  // Second, as in the diagram, the response must be at least two rounds later than the append. It need not be to the
+  // latest round, because a distant follower's responses always arrive after a further round has begun.
   return respondedRound >= oldest.round + 2 && !mayHaveOvertaken(raft, follower, progress, respondedRound)
 }
 

@@ -137,7 +137,8 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     // `outgoing` has the old voters during joint consensus.
     const { voters, outgoing } = membershipOf(state)
     const isOnlyVoter = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
-    // If no other member could lead, there is no reason to wait for a timeout.
+    // If no other member could lead, start an election without waiting for a timeout. It is an ordinary election, and
+    // not one that a leader has asked for in a leadership transfer.
     const isTransfer = false
     if (isOnlyVoter && !isRepairing(this)) this.runHandler(() => campaign(this, isTransfer))
     else awaitElection(this)
@@ -212,7 +213,10 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     return isConfirmedBy(this, peer)
   }
 
-  /** A follower whose response waits for a slow disk has reported that it received the heartbeat numbered `round`. */
+  /**
+   * A follower's regular response to a heartbeat may have to wait for its slow disk. It then sends a _sign of life_
+   * ahead, which says only that it has received the heartbeat numbered `round`. A read may be waiting for that.
+   */
   receiveSignOfLife(from: NodeId, term: Term, round: number): void {
     onSignOfLife(this, from, term, round)
     proceedWithReads(this)
@@ -228,12 +232,13 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   /**
    * Sets this member's part in a _recovery election_, which needs the vote of every voter. It lets a cluster continue
-   * after a majority of its members were reverted to older copies of their disks.
+   * after a majority of its members were reverted to older copies of their disks. The stage says which elections this
+   * member starts: ordinary ones (`allowed`), none (`waiting`), or only recovery elections (`due`).
    */
   setRecovery(stage: RecoveryStage | undefined): void {
     const { state } = this
     state.recovery = stage
-    // The stage decides which kind of election this member starts. A pre-vote in progress may be for the other kind.
+    // Give up a pre-vote in progress, because it may be for the wrong kind of election now.
     if (state.role === 'preCandidate') becomeFollower(this, state.currentTerm, undefined)
   }
 

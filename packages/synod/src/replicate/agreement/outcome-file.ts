@@ -33,7 +33,10 @@ export class OutcomeFile {
    * member's outcome, or 0 if there is none. It is cleared once the member's state follows the majority.
    */
   overruled = 0
-  /** The log index at which this member last had to give up its state, for example by being overruled, or 0. */
+  /**
+   * The log index at which this member last had to discard its state, or 0 if it never has. Despite the name, this is
+   * independent of `overruled`: a repair sets it too, and it stays when `overruled` is cleared.
+   */
   overruledAt: Index = 0
   /** The checksums of the user's code that has last applied new commands here. Undefined if they are not recorded. */
   code: CodeSums | undefined
@@ -106,7 +109,7 @@ export class OutcomeFile {
       // A rejected command.
       const { command, ...error } = record
       this.rejected.set(command, { type: 'thrown', ...error })
-      // This counts only if the progress record is lost.
+      // The progress record will overwrite this. If that record is lost, the range ends at the last rejection.
       this.through = record.command
     } else {
       // The progress record.
@@ -245,6 +248,7 @@ export class OutcomeFile {
 
   /** Called until `isDurable` is true: syncs the file, and repeats a write that failed. */
   maintain(): void {
+    // No sync may begin during another, or within a second of the last sync or failure.
     if (!this.sync.mayBegin) return
 
     this.hasFailed = false
@@ -261,6 +265,7 @@ export class OutcomeFile {
     this.hasFailed = true
     this.sync.pause()
 
+    // `lacks` names the resource that has run out, if that was the cause.
     if (error.lacks === undefined) return this.halt(diskFailure(error))
     this.ports.log.warn(`cannot write the file ${fileName} (no ${error.lacks} available): will retry`, {
       error: error.message,

@@ -6,6 +6,9 @@
  * command, the wrapper returns the original's result. Inside one, it returns a value that is derived from the command's
  * seed or time. The wrappers stay installed, because updating the named imports of a built-in module is slow.
  *
+ * `commandDraws()` returns the running command's source of random bytes, or undefined outside of a command. Its
+ * `fill(name, bytes)` fills a buffer from the sequence with that name, such as 'uuid'. The sequences are independent.
+ *
  * @module
  */
 import { commandDraws, commandTime } from './command-scope.ts'
@@ -56,20 +59,20 @@ export function wrapPlatform(node: NodeModules | undefined): void {
  * Wraps the function `owner[name]`, so that `replace` gets its result and its arguments, and returns a new result. The
  * parameters of `replace` have the type `never`, so that each caller can declare the types of its own function.
  */
-function wrap(owner: object, name: string, replace: (result: never, values: never) => unknown): void {
+function wrap(owner: object, name: string, replace: (result: never, args: never) => unknown): void {
   const original: unknown = Reflect.get(owner, name)
   if (typeof original !== 'function' || wrappers.has(original)) return
 
   const wrapper = new Proxy(original, {
-    apply: (target, self, values): unknown => {
+    apply: (target, self, args): unknown => {
       let result: unknown
       wrappedCallDepth++
       try {
-        result = Reflect.apply(target, self, values)
+        result = Reflect.apply(target, self, args)
       } finally {
         wrappedCallDepth--
       }
-      return wrappedCallDepth > 0 ? result : replace(result as never, values as never)
+      return wrappedCallDepth > 0 ? result : replace(result as never, args as never)
     },
   })
   wrappers.add(wrapper)
@@ -77,11 +80,11 @@ function wrap(owner: object, name: string, replace: (result: never, values: neve
 }
 
 /** Wraps a random function, so that inside a command `draw` computes its result from the command's seed. */
-function wrapRandom(owner: object, name: string, draw: (draws: Draws, result: never, values: never) => unknown): void {
-  wrap(owner, name, (result, values) => {
+function wrapRandom(owner: object, name: string, draw: (draws: Draws, result: never, args: never) => unknown): void {
+  wrap(owner, name, (result, args) => {
     const draws = commandDraws()
     // A call with a callback returns undefined. Its value arrives after the command has ended, and stays random.
-    return draws === undefined || result === undefined ? result : draw(draws, result, values)
+    return draws === undefined || result === undefined ? result : draw(draws, result, args)
   })
 }
 

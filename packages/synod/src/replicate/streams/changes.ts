@@ -34,12 +34,17 @@ export class Changes {
     this.parts = parts
 
     const { state, signals } = parts
+    // A command or a snapshot has changed the machine's state.
     signals.changed.on(() => this.publishOrSkip())
+
+    // Any of these may complete step 1 or 2: the member has read its directory, its status (such as its leader) has
+    // changed, or it has entered another stage of its life.
     signals.opened.on(() => this.catchUpReaders())
     signals.statusChanged.on(() => this.catchUpReaders())
     state.changed.on(() => this.catchUpReaders())
   }
 
+  /** `awaitsMigration` means that the machine's state has a version that this member's code cannot run. */
   private get isReadable(): boolean {
     const { state, machine } = this.parts
     return state.allows.localReads && !machine.awaitsMigration

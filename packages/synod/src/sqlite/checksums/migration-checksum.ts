@@ -58,16 +58,16 @@ export class MigrationChecksum {
       if (type === 'table' && isTouched(name)) this.scan(name, { withRowid: hasRowid, columnCount: Infinity })
     }
 
-    // A virtual table, the `owner`, keeps its data in ordinary _shadow_ tables, such as `boxes_node` for `boxes`. The
-    // suffix is the shadow's `kind`, and `columns` is how many columns to hash.
+    // A virtual table (the `owner`) keeps its data in _shadow_ tables, whose names end in their `kind`:
     //
-    // A full-text table is read through its shadows. An R*Tree, whose shadow has the kind `node`, is read directly
-    // instead, because members may arrange the same rows in different trees.
-    for (const { name, owner, kind, columns } of shadowsAmong(tables)) {
+    // - A full-text table `docs` has shadows such as `docs_content`, and those are hashed in its place.
+    // - An R*Tree `boxes` has the shadow `boxes_node`. Members may arrange the same rows in different nodes, so `boxes`
+    //   itself is hashed.
+    for (const { name: shadow, owner, kind, columns: columnCount } of shadowsAmong(tables)) {
       if (!isTouched(owner)) continue
 
-      const table = kind === 'node' ? owner : name
-      this.scan(table, { withRowid: false, columnCount: columns })
+      const table = kind === 'node' ? owner : shadow
+      this.scan(table, { withRowid: false, columnCount })
     }
     return this.sum
   }

@@ -28,10 +28,8 @@ interface ChainProps extends PictureProps {
  * all members' blocks, with each member's name at its tip, which is the last block of its chain. Below the tree is a
  * table of what each member's chain says. A block is "firm" once it is confirmed or final, and "open" until then.
  *
- * The data comes from each member's visible state, called its look. `lookAt` returns undefined for a member that is
- * down, and `lastLookAt` returns its last look.
- *
- * A block's height is its position in the chain. All other heights and widths are in pixels.
+ * `lookAt` returns a member's visible state, or undefined if the member is down. A block's height is its position in
+ * the chain. All other heights and widths are in pixels.
  *
  * `part(...names)` names an element, and returns a CSS class if the lesson currently highlights it:
  * - A block has the names `block-HEIGHT`, `by-ID` and its status. With payments, it also has `payment` and `to-ID`.
@@ -215,6 +213,6 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
 
 /** The view `network`: the ring, which small screens otherwise leave out. */
 function Network(props: PictureProps): JSX.Element {
-  // On a phone, the ring takes the height that `below` leaves, which is `networkHeight` here.
+  // On a phone, `below` is the height that the ring must leave to the rest of the picture.
   return <Ring {...props} below={props.height - networkHeight} />
 }

@@ -4,6 +4,10 @@ import { hiddenField } from '../hidden-field.ts'
 import { freeParsersAtExit } from './http-parsers.ts'
 import { redirectMethod } from '../redirect.ts'
 
+// `redirectMethod` replaces a method of Node.js for calls from a simulated process. The replacement gets that
+// `process`, the method's receiver (`self`) and the `original` method, followed by the call's arguments. `hiddenField`
+// reads a field that Node.js keeps under a private symbol.
+
 /**
  * In a simulated process, `http.Server` runs Node.js's own code on simulated sockets. A few parts of that code depend
  * on the real clock or on memory addresses, so a run could not be replayed. This function replaces those parts.
@@ -16,13 +20,14 @@ export function redirectHttpServer(): void {
 /** Patches each server when it starts to listen, and each connection when it arrives. */
 function patchServersAndConnections(): void {
   redirectMethod(http.Server.prototype, 'emit', ({ process, self, original }, event: string, ...values: object[]) => {
+    // A simulated process that is killed never closes its connections, so their native HTTP parsers would leak.
     const [socket] = values
     if (event === 'connection' && socket !== undefined) freeParsersAtExit(process, socket)
 
     try {
       return original(event, ...values)
     } finally {
-      // Node.js creates the timer and the list of connections in its own `listening` listener, so we come after it.
+      // Node.js's own `listening` listener creates what these two calls patch, so they must run after `original`.
       if (event === 'listening') {
         stopTimeoutChecks(self)
         listConnectionsInOpeningOrder(process, self)

@@ -19,7 +19,10 @@ import {
 /** The buffer that `encodeWrite` reuses. */
 const out = new Writer()
 
-/** Encodes an operation. The result is valid until the next call, which is enough because the member copies it. */
+/**
+ * Encodes an operation. Each put in it attaches its key to `lease`, or to none if that is 0. The result is valid until
+ * the next call, which is enough because the member copies it.
+ */
 export function encodeWrite(operation: StoreOperation, lease: bigint): Uint8Array {
   out.reset()
   encodeOperation(out, operationOf(operation, lease))
@@ -30,6 +33,7 @@ export function encodeWrite(operation: StoreOperation, lease: bigint): Uint8Arra
 /** Translates a write of the model into the store's operation. */
 function operationOf(operation: StoreOperation, lease: bigint): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
+  // The checker derives operations of these two types from the history.
   if (operation.type === 'observe' || operation.type === 'within')
     throw new TypeError(`${operation.type} is not a client operation`)
 
