@@ -108,7 +108,8 @@ export class RenewalThread {
 
   /** Lets a new thread take over the existing leases. */
   private sendAllLeases(): void {
-    // Each lease is sent with a reading of the clock. This extra one gives the worker two to choose from at the start.
+    // `sendLease` sends a reading of the clock too. With this extra one, a single delayed message cannot spoil the
+    // worker's first estimate of our clock (see `sendTime`).
     this.sendTime()
     for (const [id, lease] of this.leases) this.sendLease(id, lease)
   }
@@ -130,14 +131,18 @@ export class RenewalThread {
     lease?.ended(why)
   }
 
+  /**
+   * `seconds` is the lease's TTL, and `clusterId` and `generation` identify the cluster that granted it. Both threads
+   * share `clock.memory`: the worker writes there until when the lease is valid, and this thread reads it.
+   */
   private sendLease(id: bigint, { seconds, clusterId, generation, clock }: LeaseToRenew): void {
     this.sendTime()
     this.post({ type: 'keep', id, seconds, clusterId, generation, memory: clock.memory })
   }
 
   /**
-   * Sends a reading of this thread's clock. The worker's clock may have another origin, so the worker estimates ours
-   * from the reading that has arrived quickest. A reading that was delayed by 5 ms makes leases seem 5 ms shorter.
+   * Sends a reading of this thread's clock. On Bun and Deno, the worker's clock has another origin, so the worker
+   * estimates ours from the reading that has arrived quickest. If that took 5 ms, leases seem to end 5 ms early.
    */
   private sendTime(): void {
     this.post({ type: 'time', now: process.hrtime.bigint() })

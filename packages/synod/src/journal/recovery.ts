@@ -27,6 +27,9 @@ import { segmentFileName } from './segments.ts'
 // written. An idle journal writes a _mark_, a record without data, only to say that. Heads and records also have an
 // _epoch_, which is the number of the startup that wrote them.
 //
+// A segment's first record is at the position `head.start`, and at the offset `head.length`. So the position `p` is at
+// the offset `head.length + p - head.start`.
+//
 // The _tail_ is everything after the highest position that is reported as synced. That gives invalid data two meanings:
 //
 // - In the tail, it is a _torn_ write, which a power loss has interrupted. It is truncated. That is safe, because no
@@ -127,15 +130,15 @@ export function* scanInSteps<Durable>(
   let fileBytes = 0
 
   for (const file of files.toSorted((a, b) => a.id - b.id)) {
-    const before = segments.at(-1)
+    const previousHead = segments.at(-1)
     let head = readHead(file.bytes, file.id, checksum)
-    if (head === undefined && before !== undefined && previousEnd !== undefined) {
-      head = reconstructHead(file, before, previousEnd, state.epoch, checksum)
+    if (head === undefined && previousHead !== undefined && previousEnd !== undefined) {
+      head = reconstructHead(file, previousHead, previousEnd, state.epoch, checksum)
     }
     // The segment was never started, or it is entirely lost, which shows as a gap before the next one.
     if (head === undefined) continue
 
-    // A head that had to be reconstructed has no checkpoint, and `checkpointLost` as its index.
+    // `record` is the head's checkpoint. A reconstructed head has none, and is marked by the index `checkpointLost`.
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
     if (previousEnd === undefined) {
       // No segment is in use so far, so this one would be the first. But the journal cannot begin without a checkpoint.
@@ -195,7 +198,8 @@ function whyEndIsLost(
   if (expected === Infinity) return 'the data directory is an older copy'
 
   const lastFile = files.find(({ id }) => id === last.id)?.bytes
-  const next = files.find(({ id }) => id === last.id + 1)?.bytes
+  const nextFile = files.find(({ id }) => id === last.id + 1)?.bytes
+  // The third argument is the position `end` as an offset in the last file.
   if (lastFile !== undefined && isCutShort(lastFile, last, last.length + end - last.start, checksum))
     return `${segmentFileName(last.id)} is truncated to ${lastFile.length} bytes`
 
@@ -203,8 +207,8 @@ function whyEndIsLost(
   // is 7 and there is a file for 9, then segment 8 was in use. Its file must then exist, and have room for two heads.
   if (files.some(({ id }) => id > last.id + 1)) {
     const name = segmentFileName(last.id + 1)
-    if (next === undefined) return `${name} is missing`
-    if (next.length < 2 * headAlignment) return `${name} is truncated to ${next.length} bytes`
+    if (nextFile === undefined) return `${name} is missing`
+    if (nextFile.length < 2 * headAlignment) return `${name} is truncated to ${nextFile.length} bytes`
   }
 
   if (expected <= end) return undefined
@@ -247,12 +251,12 @@ function dropPiecesAfter<Durable>(pieces: Piece<Durable>[], end: number): void {
  * Reconstructs the head of a segment when both copies are invalid, either from damage or from a power loss while the
  * segment was being started. Returns undefined if the segment was never in use.
  *
- * Only the checkpoint cannot be reconstructed, and the earlier segments make up for it. `before` is the previous
- * segment's head, and `previousEnd` is the position at which that segment ended.
+ * Only the checkpoint cannot be reconstructed, and the earlier segments make up for it. `previousEnd` is the position
+ * at which the previous segment ended.
  */
 function reconstructHead(
   file: SegmentFile,
-  before: SegmentHead,
+  previousHead: SegmentHead,
   previousEnd: number,
   epoch: number,
   checksum: Checksum,
@@ -261,12 +265,13 @@ function reconstructHead(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   // Look for the first valid record. Each segment starts its checksums from a seed of its own, which is normally read
   // from its head, but can also be computed from the previous head.
-  const seed = seedOf(id, before)
-  const header = (at: number): RecordHeader | undefined => decodeRecordHeader(bytes, view, at, seed, checksum)
-  const at = nextRecord(bytes, headAlignment, bytes.length, header)
-  const first = at === undefined ? undefined : header(at)
+  const seed = seedOf(id, previousHead)
+  const headerAt = (offset: number): RecordHeader | undefined => decodeRecordHeader(bytes, view, offset, seed, checksum)
+  // A head takes a multiple of `headAlignment` (4,096) bytes, so no record begins before that offset.
+  const at = nextRecord(bytes, headAlignment, bytes.length, headerAt)
+  const first = at === undefined ? undefined : headerAt(at)
 
-  const { version } = first ?? before
+  const { version } = first ?? previousHead
   const replacement = { version, id, index: checkpointLost, seed, epoch, checkpoint: new Uint8Array(0) }
 
   if (at === undefined || first === undefined) {
@@ -382,9 +387,9 @@ function overlapsAny(ranges: readonly ByteRange[], from: number, to: number): bo
 /**
  * Whether the invalid range from position `from` up to the record `next` can only have held a mark.
  *
- * The journal writes a batch of records only when all earlier data is synced, and the batch's header says so. A mark is
- * the only thing for which it does not wait. So if `next` says that the range was not synced yet, the range held no
- * data.
+ * The journal writes new records only when all earlier data is synced, but it does not wait for the sync of a mark.
+ * Suppose that the range begins at 200. Had it held data, `next` would report a synced position beyond 200. So if
+ * `next` says "synced up to 200", the range held only a mark.
  *
  * That reasoning needs `next` to have the same `epoch` as the record before the range. The first record after a startup
  * has a new epoch, and may report less as synced than really was.

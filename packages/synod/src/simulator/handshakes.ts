@@ -109,15 +109,15 @@ export class Handshakes<Simulated extends SimulatedNode> {
     const { protocol } = member.codec
     const ownContact = node.contacts?.[node.id] ?? ''
     const contact = ownContact === '' ? emptyContact : ownContact
-    // How far the peer's journal had got when this node last heard from it. It is undefined for a process without
-    // watermarks: a participant, or a member in a run that was saved (as a replay file) before hellos had this field.
+    // How far the peer's journal had got when this node last heard from it. Two kinds of process do not track that: one
+    // that runs a standalone protocol, such as a blockchain, and a member in a replay file that predates this field.
     const lastSeen = member.lastSeen?.(peer.id)
     const hello = { cluster, from: node.id, to: peer.id, diskId, protocol, contact, lastSeen }
 
     // The peer calls this later, when the hello has arrived.
     const respond = (refusal: Refusal | undefined): void => {
-      // Count the new connection, so that the world ignores the end of an older one. The old runs without `lastSeen`
-      // did not count their connections, and must repeat exactly.
+      // The world reports a disconnection only if this count has not changed meanwhile, so a new connection hides the
+      // end of an older one. Old replay files, which lack `lastSeen`, ran without the count and must repeat exactly.
       if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
       this.sendResponse(handshake, refusal)
     }

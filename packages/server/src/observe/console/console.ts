@@ -136,8 +136,8 @@ class Console implements ConsolePages {
 
   /** Refuses the cluster page's data, and tells the page whether and how to ask for a login. */
   private refuseCluster(exchange: Exchange, code: number, message: string): void {
-    // Without a quorum, a login can be checked only against this member's own copy of the users, and the page must
-    // ask for that. `readsLocally` tells it to.
+    // Without a quorum, a login can be checked only against this member's own copy of the users. `readsLocally` tells
+    // the page to request that kind of login.
     const { readsLocally } = this.report
     // 401 makes the page ask for a login. That would not help while this member is still catching up on permissions.
     const status = this.sources.etcd.member.knowsPermissions ? 401 : statusOf(code)
@@ -145,22 +145,25 @@ class Console implements ConsolePages {
   }
 
   /**
-   * Responds with a report that requires the root role. The role may just have been revoked, so the member first tries
-   * to catch up with the leader. Without a quorum, it checks the role against its own state.
+   * Responds with a report that requires the root role. Each of these steps calls the next when it is done:
+   *
+   * 1. `tryToCatchUp` catches up with the leader, because the role may just have been revoked. Without a quorum it
+   *    gives up, and the member goes on with the state that it has.
+   * 2. `respondWhenReadable` waits until the member's own store may be read, or else calls `fail`.
+   * 3. `checkRoleAndRespond` sends the report or the refusal.
    */
   private serveToRoot(exchange: Exchange, report: () => object | Promise<object>): void {
     const { member, access } = this.sources.etcd
     const fail = (code: number, message: string): void => answerJson(exchange, statusOf(code), { code, message })
-    const respond = async (): Promise<void> => {
+    const checkRoleAndRespond = async (): Promise<void> => {
       const refused = access.checkRight(credentialsOf(exchange), 'root')
       if (refused !== undefined) return fail(refused.code, refused.message)
       answerJson(exchange, 200, await report())
     }
 
-    // `readSerializable` calls back once the member's own store may be read, or else calls `fail`.
     const anyRevision = 0
     const respondWhenReadable = (): void =>
-      readSerializable(member, { fail }, anyRevision, () => exchange.guard(respond))
+      readSerializable(member, { fail }, anyRevision, () => exchange.guard(checkRoleAndRespond))
     tryToCatchUp(member, respondWhenReadable)
   }
 }

@@ -4,8 +4,10 @@ import { LimitReached } from '../limits.ts'
 // The incremental linearizability checker keeps a _configuration_ for each order of the calls that is still possible.
 // A configuration has the model's `state` after that order, and says what has become of the unfinished calls:
 //
-// - `placed` lists the calls in flight that have taken effect. A `token` and `stateAfter` say which response would fit.
-// - `idle` lists the other calls in flight. Their `tokens` stand for the results that they could have returned without
+// - `placed` lists the calls in flight that have taken effect. Each has a `token`, a number with which its response is
+//   checked later: the ID of the expected result, or of the state before the call. If the model is nondeterministic,
+//   `stateAfter` says which of the possible states was chosen.
+// - `idle` lists the other calls in flight. Each has a token for every result that it could have returned without
 //   changing the state, as a read does.
 // - `placedUnknown` lists the _unknown calls_, which will never get a response, that have taken effect. The other
 //   unknown calls are still available: they may take effect at any later time, or never.
@@ -49,8 +51,8 @@ export class Antichain {
  * have at least the same possible results.
  */
 function subsumes(first: Configuration, second: Configuration): boolean {
-  const firstKeepsAllUnknownCalls = first.placedUnknown.every((id) => second.placedUnknown.includes(id))
-  if (!firstKeepsAllUnknownCalls) return false
+  const hasUsedNoExtraUnknownCall = first.placedUnknown.every((id) => second.placedUnknown.includes(id))
+  if (!hasUsedNoExtraUnknownCall) return false
 
   // With the same placed calls, both have the same idle calls, in the same order.
   return second.idle.every(({ id, tokens }, i) => {

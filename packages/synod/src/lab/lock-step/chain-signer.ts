@@ -1,6 +1,7 @@
-// Builds the signed messages that Byzantine nodes (traitors) send in the simulated broadcasts Dolev-Strong and SM(m). A
-// valid message in round r is a value with a chain of at least r signatures from different nodes, of which the first is
-// the sender's. The traitors can sign with each other's keys, but no others.
+// Builds the signed messages that Byzantine nodes (traitors) send in two simulated broadcasts: Dolev-Strong, and SM(m),
+// the Byzantine generals' algorithm with signed messages. A valid message in round r is a value with a chain of at
+// least r signatures from different nodes, of which the first is the sender's. The traitors can sign with each other's
+// keys, but no others.
 
 import type { NodeId } from '../../core/index.ts'
 import { countersigned, type Scope, type SignedValue, type Value } from '../../protocols/lock-step/index.ts'
@@ -84,7 +85,8 @@ export class ChainSigner {
   }
 
   /**
-   * Begins a chain with the traitors' genuine signatures, if any, and completes it with zeros in honest nodes' names.
+   * Returns a chain of up to `round` signatures. If the sender is a traitor, it begins with genuine ones. The rest are
+   * made up in other nodes' names. Each of those is four zero bytes, the length of a simulated signature.
    */
   private forgeSignatures(value: Value, round: number): SignedValue {
     const { sender, honest } = this.conspiracy

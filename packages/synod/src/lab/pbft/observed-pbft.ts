@@ -77,6 +77,8 @@ export class ObservedPbft
    * and so begins with a comma.
    */
   get asks(): string {
+    // `changing` is set during a view change, and `viewChanges` has the view for which each replica has asked. `stable`
+    // is the last checkpoint that a quorum has confirmed.
     const { changing, stable, missing, viewChanges } = this.state
     const asked = Object.entries(viewChanges).map(([id, { view }]) => `${id} for ${view}`)
     const waits = changing === undefined ? '' : `, asks for view ${changing.view}; asked: ${asked.join(', ')}`
@@ -128,6 +130,8 @@ export class ObservedPbft
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Pbft {
     // The environment reports each record to the base class, and has simulated signatures and digests.
     const pbftEnv = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
+    // The engine calls this later, when it has read its journal and is about to start. The base class then gets the
+    // engine's live state, and a copy of its persistent part, which becomes `durable`.
     const onStart = ({ state }: Pbft): void => {
       this.started(state, durablePart(state), durableCount)
       this.newestStored = Math.max(this.newestStored, state.configuration)
@@ -139,10 +143,7 @@ export class ObservedPbft
   }
 }
 
-/**
- * Compares the state that a replica must never forget. `changing` is set during a view change, `history` is a digest of
- * all decided requests, and `stable` is the last checkpoint that a quorum has confirmed.
- */
+/** Compares the state that a replica must never forget. `history` is a digest of all decided requests. */
 function isSameOnDisk(a: PbftState, b: PbftState): boolean {
   return (
     a.view === b.view &&

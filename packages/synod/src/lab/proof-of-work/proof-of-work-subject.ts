@@ -39,11 +39,11 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   make: (env, nodes, options: ProofOfWorkOptions, settings, signatures) => {
     const hashRate = hashRateOf(settings, nodes)
     const mining: Mines = virtualMining(env, { power: hashRate, date: () => env.date() })
-    // A miner reports each change of its chain by calling `adopt` on its environment, and the checks need those
-    // reports. `overlay` below lays the mining methods over `env`, and `mining` has an `adopt` that does nothing. So
-    // put the environment's own `adopt` back.
+    // `overlay` returns an object like `env` in which these methods take precedence. But `mining.adopt` does nothing,
+    // so keep `env.adopt`, through which the checks learn of each change of the miner's chain.
     const miningMethods = { ...mining, adopt: env.adopt.bind(env) }
 
+    // A _forger_, or liar, is a Byzantine miner.
     const isForger = liarsOf(settings).includes(env.self)
     const envWithMining = overlay(env, miningMethods)
     if (isForger) return new ForgingMiner(envWithMining, nodes, options)
@@ -64,8 +64,8 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   settledHeight: ({ applied: chain }) => chain.length - 1,
   // The simulator scales the durations of faults by a unit of time, the _pace_. Here the pace is one block interval.
   blocksAtPace: 1,
-  // Each miner's clock is this fraction of a block interval ahead of the previous miner's. That makes 3 seconds, and
-  // real miners' clocks also differ by seconds.
+  // Each miner's clock is this fraction of a block interval ahead of the previous miner's. With the default interval of
+  // 10 seconds, that is 3 seconds. Real miners' clocks also differ by seconds.
   clockDifference: 0.3,
 })
 
@@ -78,6 +78,7 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
     const run = baseSubject.play(plan, stage)
     const baseSubmit = run.submit.bind(run)
 
+    // `submit` delivers a client's operation to the miner `id`. Handle the switch to selfish mining here.
     run.submit = (id, client, operation, answer) => {
       if (!isSelfish(operation)) return baseSubmit(id, client, operation, answer)
       return answer(switchToSelfishMining(stage.world.node(id).member) ? 'ok' : 'rejected')

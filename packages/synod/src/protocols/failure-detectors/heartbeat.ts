@@ -13,7 +13,7 @@ import type { DetectorMessage } from './messages.ts'
 export interface HeartbeatOptions extends HeartbeatInterval {
   /** The initial timeout, in milliseconds. A process that is silent for this long is suspected. */
   readonly timeout: Milliseconds
-  /** Milliseconds added to a process's timeout after each wrong suspicion. With 0, there is no eventual accuracy. */
+  /** Milliseconds added to a process's timeout after each wrong suspicion. With 0, such mistakes may never stop. */
   readonly growth: Milliseconds
   /**
    * Extra wait after a timeout, in milliseconds, to process messages that have already arrived. This keeps a process
@@ -32,8 +32,9 @@ export interface HeartbeatState extends DetectorState {
 export const initialHeartbeatState: HeartbeatState = { ...initialDetectorState, timeouts: {} }
 
 /**
- * An eventually perfect (◊P) failure detector that uses heartbeats (Chandra and Toueg 1996, figure 10). Each wrong
- * suspicion increases the timeout. Once it exceeds all later delays, the detector makes no more mistakes.
+ * An eventually perfect (◊P) failure detector that uses heartbeats (Chandra and Toueg 1996, figure 10). In the end,
+ * it suspects every crashed process (_strong completeness_), and no correct one (_eventual strong accuracy_). Each
+ * wrong suspicion increases the timeout. Once it exceeds all later delays, the detector makes no more mistakes.
  *
  * The base class sends this process's own heartbeats, and keeps the list of suspects. This class has two timers for
  * each other process:
@@ -92,6 +93,7 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
 
     const [kind, ...idParts] = timer.split(' ')
     const id = idParts.join(' ')
+    // `setTimer` picks a delay between a minimum and a maximum. Equal bounds give exactly that delay.
     if (kind === 'silence') this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
     else this.suspect(id)
   }

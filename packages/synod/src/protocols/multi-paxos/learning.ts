@@ -21,11 +21,11 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 // - `state.claimed`: on this member, according to its journal.
 // - `state.stable`: on a quorum of the newest voters.
 //
-// `record` writes a record to the journal, and applies it to the state. Every record repeats the `hardState`, which is
-// the promise and the decided slot. Except during a repair, that brings `claimed` up to `decided`. A `hard` record has
-// nothing else.
-//
 // `state.repair` is set while this member has lost journal records, and has not yet recovered them from its peers.
+//
+// `record` writes a record to the journal, and applies it to the state. Every record includes the `hardState`, which is
+// the promise and the decided slot, and a record of the type `hard` has nothing else. So writing any record brings
+// `claimed` up to `decided`, except during a repair.
 
 /** How often the timeout of a `learn` request is doubled at most. */
 const learnBackoffMax = 3
@@ -65,8 +65,8 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   const newest = state.memberships.at(-1)
   // After a restart, slots are decided again, so the membership may be known already.
   if (membership === undefined || slot <= (newest?.index ?? -1)) return
-  // Slot 1 repeats the initial membership, for members that join later. Those start with a placeholder that has no
-  // voters. Any other member has the initial membership already.
+  // Slot 1 repeats the initial membership. Only a member that joins later needs it, because it starts with a
+  // placeholder that has no voters. A member that knows voters already skips it.
   if (slot === 1 && newest !== undefined && newest.membership.voters.length > 0) return
 
   state.memberships.push({ index: slot, membership })
@@ -114,7 +114,8 @@ export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.claimed < state.decided) record(paxos, { type: 'hard', ...hardState(state) })
 
-  // The response acknowledges no new slots, and only carries `decided`.
+  // The response acknowledges no new slots, and only reports `decided`. Its `round` is the number of the leader's
+  // current heartbeat, and is unrelated to the ballot.
   const { role, promised: ballot, decided, round } = state
   if (role === 'leader') env.send(env.self, { type: 'accepted', ballot, slots: [], decided, round })
 }
@@ -131,7 +132,8 @@ export function learnFrom(paxos: MultiPaxosContext, peer: NodeId): void {
   if (state.learning) return
 
   state.learning = true
-  // Wait for half an election timeout, doubled for each retry, plus the round trip to the peer.
+  // Wait for half an election timeout, doubled `learnBackoff` times, plus the round trip to the peer. The delay is both
+  // the timer's minimum and its maximum, so it is exact.
   const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(peer) ?? 0)
   env.setTimer('learn', delay, delay)
   env.send(peer, { type: 'learn', from: state.decided + 1 })
@@ -212,12 +214,12 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
 
   // A member must not hold a value whose ballot is higher than its promise, so the promise may have to be raised.
   const highestBallot = values.reduce((ballot, value) => highest(ballot, value.ballot), state.promised)
-  const isHigher = isLower(state.promised, highestBallot)
+  const mustRaisePromise = isLower(state.promised, highestBallot)
   // In phase 1, a leader has learned of every value that earlier leaders got chosen. So a chosen value in a slot that
   // this leader has not reached yet (`nextSlot`) must come from a later leader.
   const isDeposed = state.role === 'leader' && last >= state.nextSlot
-  if (isDeposed || isHigher) becomeFollower(paxos, undefined)
-  if (isHigher) promise(paxos, highestBallot)
+  if (isDeposed || mustRaisePromise) becomeFollower(paxos, undefined)
+  if (mustRaisePromise) promise(paxos, highestBallot)
 
   // Store each value, unless the slot already has one from the same ballot or a higher one. That must then be the same
   // value, because once a value is chosen, no higher ballot proposes another.

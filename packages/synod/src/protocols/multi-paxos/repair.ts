@@ -38,12 +38,14 @@ export function isRepairing({ state }: MultiPaxosContext): boolean {
 }
 
 /**
- * Whether the member knows its latest promise, without which accepting a value might break that promise. It does if it
- * is not under repair, if all peers have reported, or if it has since promised in a recovery election, whose round is
- * beyond every forgotten one.
+ * Whether the member may accept values. It must know its latest promise for that, or it might break that promise. It
+ * knows the promise in three cases:
+ *
+ * - It is not under repair, so `repair?.known` is undefined.
+ * - All peers have reported, so `repair.known` is true.
+ * - It has promised in a recovery election since it started. That election's round is beyond every forgotten one.
  */
 export function mayAccept({ state }: MultiPaxosContext): boolean {
-  // Without a repair, `repair?.known` is undefined. So the first comparison covers the first two cases.
   return state.repair?.known !== false || promisedRecoveryRound(state) !== undefined
 }
 
@@ -184,7 +186,8 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
   const told = Object.keys(reports).toSorted()
   const awaiting = awaitedPeers(env.self, repair.members, reports)
 
-  // Each report may raise both bounds. After the last one they are final, and no forgotten promise is above `round`.
+  // Each report may raise the two bounds, `promised` and `through`. After the last report they are final, and no
+  // forgotten promise is above `round`.
   const known = awaiting.length === 0
   const promised = highest(state.promised, message.promised)
   const through = Math.max(repair.through, message.lastIndex)
@@ -225,8 +228,8 @@ function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
  */
 function hasQuorumReported({ state, options }: MultiPaxosContext): boolean {
   const reports = Object.entries(state.reports ?? {})
-  const named = reports.flatMap(([, { memberships }]) => memberships)
-  if (named.some(({ index }) => index > state.decided)) return false
+  const reportedMemberships = reports.flatMap(([, { memberships }]) => memberships)
+  if (reportedMemberships.some(({ index }) => index > state.decided)) return false
 
   // Count the reports like the votes of an election. That needs a majority of each set of voters that is responsible
   // for one of the next `alpha` slots (`openElectorates`).
@@ -275,6 +278,7 @@ export function endRepairAsWinner(paxos: MultiPaxosContext): void {
   if (isRepairing(paxos)) recordRepaired(paxos, paxos.state.promised)
 }
 
+/** The record's `digest` is a hash of the repaired log, by which a restart verifies that log. */
 function recordRepaired(paxos: MultiPaxosContext, promised: Ballot): void {
   const { state, env } = paxos
   record(paxos, { type: 'repaired', ...hardState(state), promised, digest: digestOf(state) })

@@ -14,21 +14,22 @@ import type { RaftNode, WatchedState } from './watched-state.ts'
 //
 // `state.memberships` lists a node's memberships in log order, each with the index of its entry. The last one is in
 // effect. While the voters change, a membership is _joint_: it has the new `voters`, and the old ones in `outgoing`.
-// On a leader, `state.termStart` is the index of the first entry of its term.
+// On a leader, `state.termStart` is the index of the first entry of its term. A snapshot has replaced the entries up to
+// `state.compacted.index`.
 
 /**
- * A node that is not a voter in the last committed membership, nor in any later one, does not campaign (Ongaro §4.2.2).
- * Such nodes are learners and removed members.
+ * A node that is not a voter in the last committed membership, nor in any later one, does not campaign (Ongaro
+ * §4.2.2). Such nodes are learners and removed members.
  */
 export const onlyVotersCampaign: Invariant<RaftNode> = {
   name: 'only voters campaign',
   precondition: ({ id, state }) => state.commitIndex > 0 && !isPossibleVoter(state, id),
   watch: () => {
-    const roles = new Map<NodeId, Role>()
+    const previousRoles = new Map<NodeId, Role>()
     return ({ id, state }) => {
-      const before = roles.get(id)
-      roles.set(id, state.role)
-      if (state.role === 'follower' || state.role === before || isPossibleVoter(state, id)) return undefined
+      const previousRole = previousRoles.get(id)
+      previousRoles.set(id, state.role)
+      if (state.role === 'follower' || state.role === previousRole || isPossibleVoter(state, id)) return undefined
       return `${id} becomes ${state.role}, but is not a voter in ${membershipText(membershipOf(state))}`
     }
   },
@@ -66,12 +67,12 @@ export const stepByStep: Invariant<RaftNode> = {
   name: 'memberships change step by step',
   precondition: ({ state }) => changesVoters(state),
   watch: () => {
-    const seen = new Map<NodeId, PlacedMembership>()
+    const newestChecked = new Map<NodeId, PlacedMembership>()
     return ({ id, state: { memberships } }) => {
       const newest = memberships.at(-1)
-      if (newest === undefined || seen.get(id) === newest) return undefined
+      if (newest === undefined || newestChecked.get(id) === newest) return undefined
 
-      seen.set(id, newest)
+      newestChecked.set(id, newest)
       for (const [i, { index, membership }] of memberships.entries()) {
         const before = memberships[i - 1]
         // Skip a membership at index 0. A member that was added later, or has lost its log, starts with whichever
@@ -103,9 +104,9 @@ function isStep(before: Membership, after: Membership): boolean {
     return same(after.voters, before.voters) && (!isJoint(after) || same(after.outgoing, before.outgoing))
 
   // Without a joint phase, at most one voter may be added or removed.
-  const gone = before.voters.filter((id) => !after.voters.includes(id))
-  const come = after.voters.filter((id) => !before.voters.includes(id))
-  return gone.length + come.length <= 1
+  const removed = before.voters.filter((id) => !after.voters.includes(id))
+  const added = after.voters.filter((id) => !before.voters.includes(id))
+  return removed.length + added.length <= 1
 }
 
 /**
@@ -116,15 +117,15 @@ export const oneChangeAtATime: Invariant<RaftNode> = {
   name: 'one membership change at a time',
   precondition: ({ state }) => state.role === 'leader' && newestMembership(state).index > 1,
   watch: () => {
-    const seen = new Map<NodeId, Index>()
+    const previousIndexes = new Map<NodeId, Index>()
     return ({ id, state }) => {
       const { index } = newestMembership(state)
-      const before = seen.get(id)
-      seen.set(id, index)
+      const previousIndex = previousIndexes.get(id)
+      previousIndexes.set(id, index)
 
       // Check only a membership that this leader has just appended. Entry 1 is exempt: it repeats the initial
       // membership.
-      if (state.role !== 'leader' || index === before || index <= 1) return undefined
+      if (state.role !== 'leader' || index === previousIndex || index <= 1) return undefined
       const isOwnEntry = index > state.compacted.index && entryAt(state, index).term === state.currentTerm
       if (!isOwnEntry) return undefined
 
@@ -145,7 +146,8 @@ export const membershipsOfTheLog: Invariant<RaftNode> = {
   name: 'memberships of the log',
   precondition: ({ state }) => newestMembership(state).index > 1,
   watch: () => {
-    const visitNew = trackNewEntries()
+    // Runs a check on each entry that a node's log has gained since its last event, and returns the first violation.
+    const checkNewEntries = trackNewEntries()
     return (node) => {
       const { id, state } = node
       for (const { index, membership } of state.memberships) {
@@ -155,7 +157,7 @@ export const membershipsOfTheLog: Invariant<RaftNode> = {
         return `${id} uses the membership "${membershipText(membership)}" from entry ${index}, but has no such entry`
       }
 
-      return visitNew(node, (index, { membership }) => {
+      return checkNewEntries(node, (index, { membership }) => {
         const isKnown = membership === undefined || state.memberships.some((placed) => placed.index === index)
         return isKnown ? undefined : `${id} does not use the membership at ${index}`
       })
@@ -233,6 +235,7 @@ export const leaderTracksMembers: Invariant<RaftNode> = {
         members.set(membership, expected)
       }
 
+      // `progress` has an entry for each node that the leader tracks. `removedPeer` marks that of a removed member.
       for (const other in state.progress) {
         const isRemoved = state.progress[other]?.removedPeer !== undefined
         const isMember = expected.has(other) || other === id

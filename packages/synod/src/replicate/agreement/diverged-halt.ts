@@ -10,8 +10,11 @@ import type { Difference, Tally } from './tally.ts'
 interface DivergedHaltParts {
   readonly member: Pick<LocalMember, 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'hasSaved'>
+  /** Follows the members' votes on commands for which the user's `apply` has thrown. A vote ends in a _verdict_. */
   readonly guard: Pick<OutcomeGuard, 'awaitsVerdict' | 'discardReports'>
+  /** Remembers across restarts that this member's state is wrong, or may be. */
   readonly quarantine: Quarantine
+  /** Names likely causes of the divergence, for the error message. */
   readonly hints: Pick<Hints, 'text'>
 }
 
@@ -56,14 +59,14 @@ export class DivergedHalt {
     this.differsSince ??= now
 
     // In a split, every member must halt. But the peers see the split only once a heartbeat has told them that the last
-    // report is committed, so keep running for one more election timeout. That is pointless if they run a release that
-    // does not respond to comparisons.
+    // report is committed, so keep running for one more election timeout. Peers with an older release do not respond to
+    // comparisons, so there is no point in waiting for those.
     const stopsAll = type === 'split' && peersRespondToCompare(this.parts)
     if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
 
+    // There are two more reasons to wait, for at most `delayMaxMs`. One is this member's own report. The other is a
+    // verdict: if its command has caused the difference, then a restart is enough to repair the state.
     const awaitsOwnReport = tally !== undefined && this.owesReport(tally)
-    // The members may also be voting on whether to reject a command for which the user's `apply` has thrown. If that
-    // command is the cause of the difference, the verdict identifies it, and a restart is enough to repair the state.
     return (awaitsOwnReport || guard.awaitsVerdict) && now < this.differsSince + delayMaxMs
   }
 
@@ -94,8 +97,8 @@ export class DivergedHalt {
    * Halts the member, which usually needs a repair afterward. But the wrong state may be due only to the code with
    * which the member was last started. There are two signs of that:
    *
-   * - The member's checksum differs from the report that it logged for the same index before its restart.
-   * - The member was outvoted while `isUnproven`, that is, before it served any call.
+   * - `hasChangedInRestart`: its checksum differs from the report that it logged for the same index before its restart.
+   * - `hasNeverServed`: it was outvoted while `isUnproven`, that is, before it served any call.
    *
    * If such a state has not reached the disk, the member may be restarted with the previous code, and compared again.
    */
@@ -110,7 +113,7 @@ export class DivergedHalt {
     const isRestartEnough = mayBeDueToNewCode && !mayBeOnDisk
     if (!isRestartEnough) return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
-    // With only the second sign, the member's logged report may come from this run, and so describe the wrong state.
+    // With only `hasNeverServed`, the member's logged report may come from this run, and so describe the wrong state.
     // The next start must ignore that report, or the correct state would seem to have changed in the restart.
     if (!hasChangedInRestart) guard.discardReports(member.applied)
     // After its restart, the member serves no calls until a majority confirms its state.

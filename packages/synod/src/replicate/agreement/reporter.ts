@@ -54,7 +54,7 @@ export class Reporter {
   }
 
   /**
-   * Whether the digest is computed at full speed, because some member serves no calls until it is done:
+   * Whether the digest must be computed faster, because some member serves no calls until it is done. Either:
    *
    * - The member that has asked for the digest is waiting for it, and has marked its request as urgent.
    * - This member serves no calls yet. After a start, it must finish the digests that its replayed log asks for, and
@@ -65,7 +65,10 @@ export class Reporter {
     return machine.digests.isUrgent || (machine.digests.isComputing && !state.allows.calls)
   }
 
-  /** Sets the alarm for the next step: at once if the digest has just become urgent, and otherwise after the pause. */
+  /**
+   * Sets the alarm for the next step: at once if the digest has just become urgent, and otherwise after the pause. The
+   * alarm keeps the earliest time that it was given, so calling this for each applied entry does not delay the step.
+   */
   private schedule(): void {
     const { isUrgent } = this
     const { isComputing } = this.parts.machine.digests
@@ -82,9 +85,11 @@ export class Reporter {
 
     // Two flags say how far this state can be trusted:
     //
-    // - `isCopy`: it came from a peer's snapshot, so it agrees with that peer even if both are wrong. Older releases
-    //   do not know this flag. So it is set only once all members are upgraded, which `comparisonOnRequest` shows.
+    // - `isCopy`: it came from a peer's snapshot, so it agrees with that peer even if both are wrong.
     // - `isDisputed`: an earlier comparison has found a difference that no majority has settled.
+    //
+    // Older releases do not know `isCopy`. So it also needs the rule `comparisonOnRequest`, which the cluster turns on
+    // once all members are upgraded.
     const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
     const isDisputed = quarantine.doubt === 'disputed'
     this.own = { ...digest, isCopy, isDisputed }
@@ -126,7 +131,10 @@ export class Reporter {
     if (!isLogged) this.lost.emit()
   }
 
-  /** Puts the report into the log. Returns false if it may not have got there. */
+  /**
+   * Puts the report into the log. Returns false if it may not have got there. The report's `length` is the size of the
+   * state, which is sent because large states are compared less often.
+   */
   private async submitReport(report: ComputedReport): Promise<boolean> {
     const { index, sum, length, content, extra, isCopy, isDisputed } = report
     const { member, machine } = this.parts

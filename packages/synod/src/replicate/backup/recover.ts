@@ -40,7 +40,8 @@ export async function recover<State, Command, Result, Piece, Effect>(
   const lock = await lockDirectory(options.data)
   let result: DirectoryBackup | undefined
   try {
-    // `writeBackup` provides a scratch directory, and expects a source of the backup's bytes in return.
+    // `writeBackup` first calls back with a scratch directory, and then writes the bytes of the source that it gets in
+    // return. It returns nothing itself, so the callback passes the backup's description out through `result`.
     await writeBackup(file, async (scratch) => {
       const rebuilt = await rebuildState(options, member, code, scratch)
       result = rebuilt.result
@@ -82,6 +83,7 @@ async function rebuildState(
     // SQLite may be unable to compact a damaged database.
     const compactIn = skipDamaged === true ? undefined : scratch
     const bytes = recovery.machine.backup(compactIn)
+    // Pass the chunks through, but close the whole machine at the end. `isBorrowed` lets the source reuse its buffer.
     const source: SnapshotSource = {
       next: (isBorrowed) => bytes.next(isBorrowed),
       close: () => recovery?.machine.close(),

@@ -22,7 +22,8 @@ interface IntakeParts {
  * receives those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
  *
  * A call is identified by its sender's `session` and a `sequence` number. A member may send the same call several
- * times, in numbered _attempts_, and a refusal promises that one attempt will never be applied.
+ * times, and each sending is an _attempt_. The sender numbers all its messages in ascending order, and an attempt has
+ * the number of the message that carries it. A refusal promises that one attempt will never be applied.
  *
  * Suppose that the network delivered an attempt twice, and that the first copy was accepted. Refusing the second copy
  * would then be a false promise. So the intake ignores an attempt unless it is sure to be the first to see it:
@@ -58,8 +59,8 @@ export class Intake implements CallOwner {
   }
 
   /**
-   * Handles a peer's message, which has one request for each call, and one attempt number for all of them. Ignoring a
-   * request is safe, because the peer sends it again.
+   * Handles a peer's message. It has one request for each call, with the command and the `timeLeft` until the call's
+   * deadline. Ignoring a request is safe, because the peer sends it again.
    */
   receive(origin: NodeId, { term, attempt: attemptNumber, codeVersion, requests }: Requests): void {
     const { member, handlers } = this.parts
@@ -87,7 +88,8 @@ export class Intake implements CallOwner {
     if (this.jobs.get(attempt.command) !== undefined) return this.accept(attempt)
 
     try {
-      // The check throws `Rejected` if it fails. It returns a promise only if the command's schema is async.
+      // The check returns the command to run, or throws `Rejected`. It returns a promise only if the schema that
+      // validates the command's input is async.
       const command = checkedCommand(request, context)
       if (!isInstance(command, Promise)) return this.accept({ ...attempt, command })
 

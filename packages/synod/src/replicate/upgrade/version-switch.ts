@@ -85,7 +85,8 @@ export class VersionSwitch {
     this.obstacles.logDifferingLibraries()
     this.obstacles.logObstacle()
 
-    // If the cluster level is about to be raised, that goes first, because the migration may need the newer rules.
+    // Make one proposal at a time. An imminent raise of the cluster level goes first too, because the migration may
+    // need the newer rules.
     if (this.isProposing || levelRaiser.isImminent) return
 
     // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.
@@ -148,7 +149,7 @@ export class VersionSwitch {
 
   /**
    * Whether the cluster's version lets this member serve calls. False if the state has a version that this code cannot
-   * run, and while a new cluster is about to switch to this member's newest one.
+   * run. Also false while a _new_ cluster, which has applied no command yet, is about to switch to our newest version.
    */
   get isReady(): boolean {
     const { machine, member } = this.parts
@@ -176,7 +177,10 @@ export class VersionSwitch {
 
   // Explanations
 
-  /** Why the cluster does not switch, for the status and the metrics. */
+  /**
+   * Why the cluster does not switch, for the status and the metrics. `toOwnVersion` concerns the newest version in this
+   * member's code. A member with old code has no such obstacle, so it reports what blocks its peers' newest version.
+   */
   get blockedSwitch(): Obstacle | undefined {
     return this.obstacles.toOwnVersion ?? this.obstacles.toAdvertisedVersion
   }

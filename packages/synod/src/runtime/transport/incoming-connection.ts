@@ -47,7 +47,8 @@ const tlsHandshake = 22
 type State = 'greeting' | 'checking' | 'open' | 'ending' | 'closed'
 
 /**
- * One channel from one peer. The transport has one of these for each socket that it accepts.
+ * A socket that the transport has accepted. It carries one _channel_ from one peer: `urgent`, `bulk` or `snapshot`. The
+ * channels are separate so that a heartbeat, for example, never waits behind log entries.
  *
  * The peer begins with a greeting, which passes through `collectGreeting`, `checkGreeting` and `askMember`. Once it is
  * accepted, the peer sends frames, which go to the member (`context.host`).
@@ -79,6 +80,7 @@ export class IncomingConnection {
   private buffered: Uint8Array = new Uint8Array(0)
 
   private readonly receipts: ReceiptSender
+  /** Limits the bytes that are read in one turn of the event loop, so that a busy peer cannot starve the others. */
   private readonly turnBudget: TurnBudget
   /** The value of `received` at the previous `tick`. */
   private receivedAtTick = 0
@@ -167,8 +169,8 @@ export class IncomingConnection {
    * to join the cluster sends a question about the membership instead.
    */
   private collectGreeting(bytes: Uint8Array): void {
-    // A valid greeting has at most `handshakeMax` bytes. To limit memory, keep only one byte more than that of a longer
-    // chunk, which is enough for the check for extra bytes below.
+    // A valid greeting has at most `handshakeMax` bytes, so a longer chunk is cut to save memory. One surplus byte is
+    // kept, so that the check for extra bytes below still fails.
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
     if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')

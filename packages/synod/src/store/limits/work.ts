@@ -26,7 +26,7 @@ export const workLimit = 2_000_000
 
 /**
  * The work that is charged for one pass over the revision log, the history of all keys. It is a constant, because all
- * members must charge the same, and the real length of the log differs between them.
+ * members must charge the same, and the real length of the log differs between them. It allows a command eight passes.
  */
 export const workOfLogPass: number = workLimit / 8
 
@@ -65,6 +65,10 @@ export function workOfRequest(store: StoreState, op: RequestOp): number {
   }
 }
 
+/**
+ * A comparison visits each key in its range. If it compares values, each visit also compares the bytes of its operand.
+ * For example, comparing 1,000 keys with a value of 128 bytes costs 1,000 × (1 + 128 / 64) = 3,000 units.
+ */
 function workOfComparisons(store: StoreState, { compare }: TxnRequest): number {
   let work = 0
   for (const comparison of compare) {
@@ -74,7 +78,10 @@ function workOfComparisons(store: StoreState, { compare }: TxnRequest): number {
   return work
 }
 
-/** The number of existing keys in a range. A single key (an empty `rangeEnd`) gives 0, because it counts as no work. */
+/**
+ * The number of existing keys in a range. A single key (an empty `rangeEnd`) gives 0: a request must name each such
+ * key, so its size already limits those visits.
+ */
 export function keysIn({ tree }: StoreState, { key, rangeEnd }: Pick<RangeRequest, 'key' | 'rangeEnd'>): number {
   if (rangeEnd.length === 0) return 0
   const { start, end } = interval(key, rangeEnd)

@@ -17,6 +17,8 @@ import type { Query } from '../use-query.ts'
 export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.Element {
   const { api, cluster, route, drafts } = props
   const { prefix = '', key: selectedKey, isNew = false } = route
+  // The keys are loaded in pages. In `query.data`, `next` is set if another page follows. `searched` is set only for a
+  // search by name, and is the number of keys that it has examined.
   const [query, showMore] = useKeys(props)
   const listPane = useRef<HTMLElement>(null)
   const entryPane = useRef<HTMLElement>(null)
@@ -116,6 +118,8 @@ function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readon
   const { data, error } = query
   if (error !== undefined) return <p class="summary bad">The keys cannot be read: {error.message}.</p>
   if (data === undefined) return <p class="summary">Loading …</p>
+
+  // `count` is the number of keys under the prefix. If the prefix is forbidden, `rows` has what the user may read.
   const { rows, count, searched, isForbidden = false } = data
   if (isForbidden) return <p class="summary">You may not read this prefix.{rows.length > 0 && ' You may read:'}</p>
 
@@ -140,7 +144,7 @@ function Rows({
   // The Tab key reaches only one row: the selected one, or else the first.
   const tabStop = rows.find(({ key }) => key === route.key) ?? rows[0]
   // A row's name omits the listed folder, which is the prefix up to its last slash. If the prefix is forbidden, the
-  // rows come from other folders, so they are shown whole.
+  // rows come from other folders, so they are shown whole. `atob` gives one character for each byte of the prefix.
   const folderLength = isForbidden === true ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
   const target = ({ key, isFolder }: Row): Route =>
     isFolder ? { ...route, prefix: key } : { ...route, key, isNew: false }

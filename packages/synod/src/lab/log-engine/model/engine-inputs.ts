@@ -84,15 +84,17 @@ function read(engine: ModeledEngine, id: ReadId): void {
 }
 
 /**
- * Models a read at a follower, which asks its leader for a read index.
+ * Models a read at a follower. The follower asks its leader for a _read index_, the index up to which it must apply the
+ * log before it serves the read. The model sends no message for that, and only records the request in the history.
  *
- * The request is not sent as a message, but only recorded in the history. A real leader responds in one of two ways. It
- * may confirm the read at once, and a property checks in every later state that such a response would be correct. Or it
- * starts a read of its own, which `read` above covers.
+ * That is enough to cover both ways in which a real leader responds:
+ *
+ * - It returns a read index at once. A property checks in every later state that such a response would be correct.
+ * - It starts a read of its own, which `read` above models.
  */
 function readAtFollower({ status, env }: ModeledEngine): void {
-  // A real follower needs to know a leader too. One that is fetching lost records (`repairing`) still asks, but cannot
-  // confirm the leader's term. The leader then starts a read of its own.
+  // Only a follower that knows a leader can ask. One that is fetching lost records (`repairing`) is left out: it cannot
+  // confirm the leader's term, so a real leader responds to it in the second way.
   if (status.leading || status.leader === undefined || status.repairing) return
   env.askedLeader?.(status.leader, status.term)
 }

@@ -31,6 +31,7 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
   }
 
   // `router.obstacle` is set if no command can be sent now: the client has no connection, or its member has a problem.
+  // `lastFailure` is the error of the call's latest failed attempt. The timeout takes over that cause's error code.
   const knownCause = router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
   if (knownCause !== undefined) return new Rejected(`${prefix}: ${knownCause.message}`, knownCause.detail)
 
@@ -43,7 +44,10 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
   return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
 }
 
-/** Counts a lost connection against a call. The call is given up after too many `losses` or `lostLeaders`. */
+/**
+ * Counts a lost connection against a call. `losses` counts all such connections, and `lostLeaders` names the leaders
+ * that may have been running the command. The dispatcher gives the call up at `lossesMax` or `lostLeadersMax` (2).
+ */
 export function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status
   call.losses++

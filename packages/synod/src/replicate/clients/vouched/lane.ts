@@ -91,12 +91,12 @@ export class Lane {
     return this.waiting.length > 0 || this.queriesToRepeat.length > 0
   }
 
-  /** Whether any call is not settled yet, apart from `other`. The client uses that to leave out a call of its own. */
-  hasCallsBeside(other: PendingCall | undefined): boolean {
+  /** Whether any call is not settled yet. `ignored` is the client's own background query, which does not count. */
+  hasCallsBeside(ignored: PendingCall | undefined): boolean {
     const inBatches = Array.from(this.batches, ({ calls }) => calls)
 
     for (const calls of [this.waiting, this.queriesToRepeat, ...inBatches])
-      for (const call of calls) if (call !== other && !call.isSettled) return true
+      for (const call of calls) if (call !== ignored && !call.isSettled) return true
     return false
   }
 
@@ -124,6 +124,7 @@ export class Lane {
       const { lowestInFlight } = this
       const sequence = ++this.lastSequence
       const texts = calls.map(({ text }) => text)
+      // The callback refers to `batch` below. It runs only when an answer arrives, which is after `ask`.
       const poll = new Poll(write(texts, sequence, lowestInFlight), panel, () => this.onAnswer(batch))
       const batch: Batch = { sequence, calls, poll, sentAt: now, proposer: proposers.choose(links, panel.voters, now) }
 
@@ -136,8 +137,8 @@ export class Lane {
   }
 
   /**
-   * Whether another batch may be sent. Its number must be less than `batchWindow` (16) ahead of the oldest batch in
-   * flight, and the batches in flight must be below the limit on their length.
+   * Whether another batch may be sent. The members refuse one that is `batchWindow` (16) or more ahead of the oldest in
+   * flight. So while batch 5 is in flight, 20 may be sent, but 21 must wait. The total length is limited too.
    */
   private get hasCapacity(): boolean {
     return this.lastSequence + 1 < this.lowestInFlight + batchWindow && this.lengthInFlight < lengthInFlightMax
@@ -229,7 +230,8 @@ export class Lane {
     }
     if (hasOpen) return
 
-    // One slow batch must not make the pauses between batches too long, so cap it at the timeout for an empty batch.
+    // The pauses between batches depend on this latency. So that one slow batch cannot make them too long, the latency
+    // is capped at the timeout for a batch of length 0.
     this.spacing.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
     this.finish(batch)
   }

@@ -43,7 +43,10 @@ export class OrderedQueries {
     })
   }
 
-  /** Runs one query, and returns its outcome. */
+  /**
+   * Runs one query, and returns its outcome. A refusal by Synod takes the same path as an error from the user's query:
+   * `asThrowable` wraps it in an ordinary error, and `thrownOf` turns any error into data that can be sent.
+   */
   private runAndEncode(query: string, index: Index): string {
     try {
       const text = answerText(query === overviewQuery ? this.overview(index) : this.runUserQuery(query))
@@ -57,18 +60,22 @@ export class OrderedQueries {
   /** Runs a query that the user's machine declares, and returns what its handler returns. */
   private runUserQuery(query: string): unknown {
     const { code, version, storage, position } = this.replica.machine.state
-    // Find the query's handler, and validate its input.
+    // Find the query's handler in the version of the machine that the cluster runs, and validate its input.
     const { name, handler, input } = admit(handlersOf(code.machine)?.at(version), 'queries', decodeValue(query))
 
     return callQuery(name, handler, storage.state, input, { position })
   }
 
-  /** Answers the built-in query with which a client learns the cluster's ID, its position and its voters. */
+  /**
+   * Answers the built-in query with which a client learns the cluster's ID and its voters. The result also has the
+   * number of `commands` applied so far, and the `position` of the newest event, from which a subscription starts.
+   */
   private overview(index: Index): Overview {
     const { machine, local, parts } = this.replica
     const { commands, position } = machine.state
     const { voters: voterIds, contacts } = local.status.committedMembership
 
+    // A member's ID contains its name. Its _contact_ is its metadata, from which `signerIn` reads its public key.
     const voters = voterIds.toSorted().map((id): Voter => {
       const name = nameIn(id)
       const key = signerIn(contacts[id]) ?? this.initialKeys.get(name)
