@@ -42,9 +42,10 @@ export function decideFates(
   const fateByChange = new Uint8Array(changeCount + 1)
   const newest = new NewestChanges(changeCount)
 
-  // The store's history begins at this revision: every change from there on is imported.
+  // Every change from this revision on is imported, and forms the store's _history_. Of a key's changes before the
+  // history, only the one that was its value at the compaction is imported.
   const historyStart = hasCompactedRevision ? compacted : compacted + 1
-  // The number of the last change before the history, so far.
+  // Changes come in order, so those with a number up to this one are before the history.
   let lastBeforeHistory = 0
 
   let changeNumber = 0
@@ -55,8 +56,10 @@ export function decideFates(
     const isBeforeHistory = modRevision < historyStart
     if (isBeforeHistory) lastBeforeHistory = changeNumber
 
-    // First settle the fate of the key's previous change, which this one replaces. If it stays, it is no longer the
-    // key's current value, so it keeps its lease ID even if that lease is gone.
+    // First settle the fate of the key's previous change, which this one replaces:
+    //
+    // - It is obsolete if it is before the history, and had already been replaced at the time of the compaction.
+    // - Otherwise it stays. Only a current value is ever detached, so it now keeps its lease ID.
     const wasReplacedAtCompaction = modRevision <= compacted
     const isPreviousBeforeHistory = previous <= lastBeforeHistory
     if (wasReplacedAtCompaction && isPreviousBeforeHistory) fateByChange[previous] = fates.obsolete

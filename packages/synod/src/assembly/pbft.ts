@@ -52,10 +52,11 @@ export function pbftEngineWith(
       })
     },
     undecided: undecidedCommands,
-    // For a cluster that is restored from a backup: the snapshot and the first journal record of each member.
-    restored: (id, stateDigest) => {
+    // For a cluster that is restored from a backup: returns the ID of the snapshot from which each member starts, and
+    // the first record of its journal (`checkpoint`).
+    restored: (snapshotId, stateDigest) => {
       // A PBFT snapshot is identified by its index and the hash of its state, so its term is always 0.
-      const snapshot = { ...id, term: 0, digest: stateDigest() }
+      const snapshot = { ...snapshotId, term: 0, digest: stateDigest() }
       return { snapshot, checkpoint: restoredHead(snapshot) }
     },
   }
@@ -66,5 +67,6 @@ function undecidedCommands(state: PbftState): Command[] {
   const decided = decidedOf(state)
   const undecidedSlots = Object.entries(state.slots).filter(([sequence]) => Number(sequence) > decided)
   const requests = undecidedSlots.flatMap(([, slot]) => Object.values(slot.requests))
+  // The other requests only publish a member's contact.
   return requests.filter(({ content }) => content === 'operations').map(({ command }) => command)
 }

@@ -53,11 +53,9 @@ export class MachineCode {
    * Throws a `StorageFailure` unless this code can continue from a stored state. `head` has the state's version and
    * kind, and the number of commands that it contains. For example, if this code supports versions 2 and 3:
    *
-   * | The state's version | With data | Without data |
-   * |---|---|---|
-   * | 1 | Usable only if the machine `keepsAllMigrations` | Usable: it is replaced with a later initial state |
-   * | 2 or 3 | Usable | Usable |
-   * | 4 | Unusable | Unusable |
+   * - A state of version 2 or 3 is usable.
+   * - A state of version 4 is not, because a cluster cannot be downgraded.
+   * - A state of version 1 is usable if it has no data to lose, or if this code can migrate it.
    */
   checkUsable(head: Head): void {
     const { version = 0, commands, kind } = head
@@ -98,7 +96,10 @@ export class MachineCode {
     return kinds.includes(storedKind) ? storedKind : kinds.at(-1)
   }
 
-  /** Whether this code can load and migrate a state of this version, even if it cannot run that version's commands. */
+  /**
+   * Whether this code can load and migrate a state of this version, even if it cannot run that version's commands. A
+   * machine sets `keepsAllMigrations` if it accepts states that are older than all of its `versions`.
+   */
   private canMigrate(version: number): boolean {
     return this.machine.keepsAllMigrations === true && !this.isOlderThan(version)
   }

@@ -20,12 +20,12 @@ export interface TransactionHost {
 }
 
 /**
- * One command or migration while it runs. It creates the context that the user's code gets, and collects what that code
- * requests through it: effects (outside work, such as sending an email), timers and events. `MachineState` adds those
- * to the state only if the command is committed. (A `Place` is anything with a command's `index` and `version`.)
+ * One command or migration while it runs. The user's code gets a _context_, through which it can request timers, events
+ * and effects (outside work, such as sending an email). This class creates that context, and collects the requests.
+ * `MachineState` adds them to the state only if the command is committed.
  */
 export class Transaction implements Place {
-  /** The index of the log entry that holds the command. */
+  /** The index of the log entry that holds the command, or 0 if the leader runs it before it is in the log. */
   readonly index: Index
   /** The version of the user's machine that runs it. Version 0 is a machine that declares no version. */
   readonly version: number
@@ -54,7 +54,10 @@ export class Transaction implements Place {
     this.isStrict = isStrict
   }
 
-  /** Creates the context. Users destructure it, so its functions are closures and not methods. */
+  /**
+   * Creates the context. Users destructure it, so its functions are closures and not methods. `commandNumber` only
+   * seeds the context's `random`.
+   */
   contextFor(commandNumber: number): CommandContext<unknown> {
     const { now } = this
     const effect = (requested: unknown): void => this.addEffect(requested)
@@ -91,8 +94,8 @@ export class Transaction implements Place {
   }
 
   private schedule(name: string, at: number | Date, command: unknown): void {
-    // If the machine declares its commands by name, look this one up, which throws if there is none. A misspelled name
-    // would otherwise show only when the timer fires.
+    // `handlerOf` is called only because it throws for an unknown command. A misspelled name would otherwise show only
+    // when the timer fires. A machine that does not declare its commands by name has no `handlers`.
     const handlers = handlersOf(this.host.code.machine)?.at(this.version)
     handlers?.handlerOf(command)
 

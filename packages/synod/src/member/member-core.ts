@@ -67,6 +67,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly applyTime: ApplyTime
   /** Hands out unique numbers for commands and requests. */
   readonly sequences: Sequences
+  /** Sends messages to the peers, and knows the round-trip time to each. */
   readonly links: PeerLinks<Message>
   /** How long each member's disk takes to sync. */
   readonly syncTimes: SyncTimes
@@ -77,6 +78,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   /** The engine's only way to store records, send messages and report events. */
   readonly effects: Effects<Message, Durable>
   readonly engine: LogEngine<unknown, Message, Durable>
+  /** Says whether the engine tolerates only crashes, or Byzantine members too. */
   readonly faultModel: FaultModel
   /**
    * Hash functions, which a Byzantine engine needs to verify snapshots. If they are set, a snapshot is identified by
@@ -126,13 +128,13 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       delay: options.newsDelay,
       now: () => ports.clock.now(),
       scheduleSend: (delay) => timers.ensure('deferred', delay),
-      // The codec classes each message as `bulk` if it has log entries, and otherwise as `urgent`. A deferred message
-      // only announces the commit index. A message with entries announces that too, and so replaces the deferred one.
+      // A deferred message only announces the commit index. A `bulk` message, which is one with log entries, announces
+      // that too, and so replaces the deferred one.
       supersedes: (message) => codec.urgency(message) === 'bulk',
       transmit: (to, message) => {
         if (this.transmit(to, { type: 'protocol', message })) return true
 
-        // The link has dropped the message. A leader's `urgent` messages are mostly heartbeats.
+        // The link has dropped the message. A leader's `urgent` messages, those without entries, are mostly heartbeats.
         if (codec.urgency(message) === 'urgent' && this.status.leading) this.counters.heartbeatsDropped++
         return false
       },
@@ -156,6 +158,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
         this.deferredMessages.send(to, message, deferrable)
       },
       setTimer: (timer, delay) => {
+        // A restarted timer loses the extra time that it was allowed for slow disks.
         this.syncAllowances.reset(timer)
         // The engine's timers get a prefix, so that their names cannot clash with those of the member's own timers.
         timers.set(timers.engine.name(timer), delay)
@@ -164,14 +167,17 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       random: () => ports.random(),
       links: this.links,
       mayPromote: (learner) => owner.mayPromote(learner),
+      // These let the engine tell slow disks from failed members.
       syncs: {
         isSyncSlow: () => {
+          // Both are counts of journal records: those that are synced, and those that are written.
           const hasUnsyncedRecords = this.effects.durable < this.effects.appended
           // For a fast disk, `expectedSyncTime` returns 0.
           return hasUnsyncedRecords && expectedSyncTime(this.syncTimes.own) > 0
         },
         quorumSyncTime: () => this.syncTimes.ofQuorum,
         allowForSyncs: (timer, syncs) => this.syncAllowances.allow(timer, syncs),
+        // Tells the leader that a heartbeat has arrived, while the real response still waits for the disk.
         sendSignOfLife: (leader, term, round) => void this.transmit(leader, { type: 'signOfLife', term, round }),
       },
       decided: (index, command) => owner.decided(index, command),

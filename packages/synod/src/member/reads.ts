@@ -65,7 +65,10 @@ interface Confirmed<Context> extends ReadTimings {
 
 /** The most rounds that may be in flight at once. */
 const roundsMax = 64
-/** `roundsMax` rounds are spread over a little more than one round trip, so that the limit is not quite reached. */
+/**
+ * Overlapping rounds are spaced so that `roundsMax` of them span a little more than one round's travel time. If that
+ * is 640 ms, one begins every 11 ms. About 58 are then in flight, so the limit is not quite reached.
+ */
 const spreadOverRoundTrips = 1.1
 
 /**
@@ -173,6 +176,7 @@ export class Reads<Context> implements RequestTracker {
     this.wantsProbe = false
     const id = this.nextId()
     const sentAt = this.core.ports.clock.now()
+    // `roundTripsVia` is a round's travel time: to the leader and back, and to the farthest voter and back.
     const dueAt = sentAt + this.retry + roundTripsVia(this.core, leader)
     this.rounds.set(id, { lastRead: this.lastReadNumber, leader, term, sentAt, dueAt })
 
@@ -198,9 +202,10 @@ export class Reads<Context> implements RequestTracker {
     // The round trips between nearby members are reported as 0.
     if (roundTrips === 0) return false
 
+    // The lower limit `spacingMin` lets a round still collect several reads.
     const spacing = Math.max(spacingMin, (spreadOverRoundTrips * roundTrips) / roundsMax)
     const wait = newest.sentAt + spacing - this.core.ports.clock.now()
-    // The timer `departure` causes another `flush`.
+    // If it is too early, the timer `departure` causes another `flush` at the right time.
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
   }
@@ -302,7 +307,7 @@ export class Reads<Context> implements RequestTracker {
     const oldest = covered[0]
     if (oldest === undefined) return
 
-    // A read stores only its deadline, from which its arrival follows.
+    // `opened`, `asked` and `confirmed` are the times of the oldest read's arrival, the request and the response.
     const oldestArrival = oldest.deadline - this.patience
     this.confirmed.push({
       opened: oldestArrival,
@@ -396,9 +401,9 @@ export class Reads<Context> implements RequestTracker {
     this.lastSlowId = Math.max(this.lastSlowId, id)
 
     if (faultModel.isByzantine) {
-      // A faulty peer may have named an index that the log never reaches, so that the engine waits in vain. To get
-      // another read index, propose an empty command. It is ordered after everything that was decided before, so its
-      // index will do. That is worth a write only if a client is waiting, and not for a health probe.
+      // A Byzantine engine asks its peers for the read index, and a faulty one may name an index that the log never
+      // reaches. So propose an empty command. It is ordered after all earlier decisions, so its index can serve as the
+      // read index. That is worth a write only if a client is waiting, and not for a health probe.
       if (this.unansweredCount > 0) this.proposals.proposeNothing()
     } else if (round.leader !== options.self) {
       // The request or its response may be lost. With this round out of the way, the next `flush` begins a new one.

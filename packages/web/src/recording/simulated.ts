@@ -80,7 +80,10 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private readonly run: Run<Simulated, Node>
   /** The simulated machines and their network. */
   private readonly world: World<Simulated>
-  /** The same object as `run`. But `beginRun` reports events before it returns, and until then this reads time 0. */
+  /**
+   * The source of the current time. `beginRun` reports events before `run` is assigned, so this is first a placeholder
+   * with the time 0, and afterwards `run` itself.
+   */
   private readonly clock: { readonly now: number }
   /** Loads the code that only the final checks need. */
   private readonly loadChecker: (() => Promise<void>) | undefined
@@ -132,7 +135,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.clock = { now: 0 }
 
     // The simulator does not expose its world (the machines and the network), but passes it to the subject's `play`.
-    // This wrapper captures it there.
+    // `beginRun` calls the wrapper below, which leaves the world in `worlds[0]`.
     const worlds: World<Simulated>[] = []
     const play: typeof subject.play = (played, context) => {
       worlds.push(context.world)
@@ -173,16 +176,14 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       const historyLengthBefore = this.history.length
       const storyLengthBefore = this.story.length
 
-      // Run the simulator's own handler, which checks the invariants and may call `changed`. To learn whether it has,
-      // remove the member's entry from `liveStates` first. Afterwards there are three cases:
-      //
-      // - The entry is back: `changed` has recorded a new state.
-      // - The newest sample has no look: the member is recorded as down.
-      // - Neither: the event is not recorded yet, so call `changed` here.
+      // The simulator's own handler checks the invariants, and may call `changed`. To learn whether it has, remove the
+      // member's entry from `liveStates` first: `changed` puts it back.
       this.liveStates.delete(id)
       simulatorHandler?.(machine)
-      const wasReported = this.liveStates.has(id) || this.samplesById.get(id)?.at(-1)?.look === undefined
-      if (liveState !== undefined && !wasReported && world.isUp(id)) this.changed(id, liveState)
+
+      // The event is recorded if the entry is back, or if the newest sample shows the member as down, with no look.
+      const isRecorded = this.liveStates.has(id) || this.samplesById.get(id)?.at(-1)?.look === undefined
+      if (liveState !== undefined && !isRecorded && world.isUp(id)) this.changed(id, liveState)
 
       // After a violation, any new state may reveal more damage.
       const hasNewState = this.history.length > historyLengthBefore
@@ -296,6 +297,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (violation === undefined || this.finalTrace !== undefined) return
 
     this.finalTrace = this.trace
+    // Passing the story's length lets all events so far keep their headlines.
     this.narrateDamage(this.story.length)
     if (!this.story.some(({ isDamage }) => isDamage === true)) this.narrate(violationEvent(violation, this.members))
   }

@@ -63,16 +63,14 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   proposeBulkWrite(etcd, call, message, request)
 }
 
-/**
- * Proposes a write that may delete and return many keys. If it turns out to delete many, `etcd.deletions` reports that
- * to its listener.
- */
+/** Proposes a write that may delete and return many keys. If it does delete many, the member logs a warning. */
 function proposeBulkWrite(
   etcd: Parts,
   call: Unary,
   message: Uint8Array,
   request: DeleteRangeRequest | TxnRequest,
 ): void {
+  // `BulkWriteCall` receives the write's result, and passes it to `reportIfLarge`.
   const reportIfLarge = etcd.deletions.track(call, request, message)
   etcd.access.submitFor(call, request, new BulkWriteCall(etcd, call, reportIfLarge))
 }

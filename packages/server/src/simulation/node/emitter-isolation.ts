@@ -138,14 +138,8 @@ function wrapExistingListeners(creator: Process, emitter: EventEmitter, event: s
 }
 
 /**
- * Returns a wrapper to register in place of the listener. An event then passes through three steps:
- *
- * 1. `wrapper` runs at once, in the emitting process. A `once` listener leaves the emitter here, so that it gets no
- *    second event.
- * 2. `delivery` switches to the listener's process. If that is paused, it holds the event until the process resumes.
- * 3. `listener` runs. A `once` subscription is canceled only now, because canceling drops any event that is still held.
- *
- * The `subscription` ties the wrapper to the process, so that it is removed from the emitter when the process ends.
+ * Returns a wrapper to register in place of the listener. An event passes from the `wrapper` through the `delivery` to
+ * the `listener`. These and the `subscription` refer to each other, but only in callbacks that run after all exist.
  */
 function subscribe(process: Process, emitter: EventEmitter, event: string, listener: Listener): Listener {
   // An invalid listener is passed on, so that Node.js throws its usual error.
@@ -158,17 +152,21 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
   const isOnce = listener.listener !== undefined
   const programsListener = listener.listener ?? listener
 
+  // Step 1 runs at once, in the emitting process. A `once` listener leaves the emitter here, to get no second event.
   const wrapper: Listener = function (...values) {
     if (isOnce) removeFromEmitter()
     return delivery.deliver.apply(this, values)
   }
   wrapper.listener = programsListener
 
+  // Step 2 runs in the listener's process. While that is paused, `delivery` holds the event. Canceling would drop a
+  // held event, so a `once` subscription is canceled only here.
   const delivery: Delivery = new Delivery(process, function (...values) {
     if (isOnce) subscription.cancel()
     return listener.apply(this, values)
   })
 
+  // This ties the wrapper to the process, so that it is removed from the emitter when the process ends.
   const subscription: Subscription = {
     process,
     event,

@@ -9,7 +9,7 @@ import type { Speeds } from './speeds.ts'
 export interface Route {
   readonly from: Host
   readonly to: Host
-  /** The end that opened the connection. */
+  /** The end that opened the connection. Some faults, such as a firewall, depend on it. */
   readonly opener: Host
 }
 
@@ -59,9 +59,11 @@ export class Network {
    * Draws the time from a packet's departure to its arrival, if it is not dropped. A caller that already has the
    * route's link can pass it, which saves the lookup.
    *
-   * The delay has two parts. The first is the link's own latency. The second is the network's base latency plus the
-   * delays of any faults, and varies by ±50%. If the test has asked for an exact latency (`isExact`), the base latency
-   * is left out, and the link's latency varies by 1%.
+   * The delay is the sum of two parts, which depend on whether the test has set an exact latency (`isExact`):
+   *
+   *                   the link's part              the network's part, which varies by ±50%
+   *     normally      its latency                  `baseLatency` and the delays of faults
+   *     `isExact`     its latency plus up to 1%    only the delays of faults
    */
   delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
     const linkDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
@@ -79,6 +81,7 @@ export class Network {
   /** Whether the route loses all packets at the moment. */
   drops(route: Route): boolean {
     const { from, to } = route
+    // `powerFailures` counts those that are still in effect, so above 0 the machine is off.
     if (to.powerFailures > 0 || from.powerFailures > 0) return true
     // No fault affects the loopback interface.
     if (from === to) return false

@@ -13,13 +13,13 @@ import type { Thread } from './thread.ts'
 // What `synod simulate` does with a failed seed. It shrinks the run, by removing faults and requests from its plan for
 // as long as the same invariant still fails. It then saves the smallest plan as a replay file.
 //
-// The size of a plan is its number of faults and requests. The output calls those "events".
+// A plan is the script of a run, and its size is its number of faults and requests. The output calls those "events".
 
 /**
  * Shrinking stops once all its runs together have taken this many steps of the simulator. A limit on real time would
  * give a worse result on a busy machine.
  */
-const shrinkWorkMax = 5_000_000
+const simulatorStepsMax = 5_000_000
 
 interface ShrinkStatistics {
   /** The size of the original plan. */
@@ -30,7 +30,7 @@ interface ShrinkStatistics {
   readonly runs: number
   readonly seconds: number
   /**
-   * Why shrinking stopped early, if it did. Despite its name, `time limit` means that `shrinkWorkMax` was reached.
+   * Why shrinking stopped early, if it did. Despite its name, `time limit` means that `simulatorStepsMax` was reached.
    * The name cannot change, because scripts read it from `--json`.
    */
   readonly stoppedBy?: 'time limit' | 'interruption'
@@ -43,6 +43,7 @@ export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly shrunk: ShrinkStatistics | undefined
   /** Set exactly if `shrunk` is not: the reason why the run could not be shrunk. */
   readonly unshrunk: string | undefined
+  /** Where the run was saved, or why it could not be. */
   readonly place: ReplayFile | NotWritten
 }
 
@@ -90,7 +91,7 @@ export async function saveFailure(
 
   const { smallest } = attempt
   const statistics = { from: sizeOf(plan), to: sizeOf(smallest.plan), runs: smallest.runs, seconds }
-  // If shrinking stopped early, only two things can have caused that.
+  // This is used only if shrinking stopped early. Without Ctrl-C, the cause must have been `simulatorStepsMax`.
   const stoppedBy = interruption.happened ? 'interruption' : 'time limit'
   const shrunk: ShrinkStatistics = smallest.stoppedEarly ? { ...statistics, stoppedBy } : statistics
   return { ...smallest, shrunk, unshrunk: undefined, place: writeReplayFile(file, smallest, protocol) }
@@ -106,7 +107,7 @@ async function shrinkInThread(
   progress: ProgressLine,
   interruption: Interruption,
 ): Promise<ShrinkAttempt> {
-  // The thread receives no messages while it shrinks, so Ctrl-C reaches it through a flag in shared memory.
+  // `endBy` sets what Ctrl-C does. A shrinking thread receives no messages, so it is told through shared memory.
   const stopFlag = new Int32Array(new SharedArrayBuffer(4))
   interruption.endBy(() => void Atomics.store(stopFlag, 0, 1))
 
@@ -115,7 +116,8 @@ async function shrinkInThread(
   progress.setText(() => progressText)
 
   try {
-    const task = { plan, invariant, eventsMax: shrinkWorkMax, stopFlag }
+    // `eventsMax` counts the simulator's steps, and not the plan's faults and requests.
+    const task = { plan, invariant, eventsMax: simulatorStepsMax, stopFlag }
     const smallest = await thread?.shrink(task, (planSize, runs) => {
       progressText = `shrinking: ${counted(planSize, 'event')} after ${counted(runs, 'run')}`
     })
@@ -134,10 +136,10 @@ function writeReplayFile(
   const { invariant, message } = violation
 
   try {
-    // Only a user's protocol has a recording. It is null if the run was too long for one.
-    const tape = record?.(plan)
-    const bytes = writeArtefactFile(file, { plan, trace, violation: { invariant, message } }, tape)
-    return { file, bytes, needsModule: tape === null }
+    // Only a user's protocol has `record`, which records the run for the playground, or returns null if it is too long.
+    const recording = record?.(plan)
+    const bytes = writeArtefactFile(file, { plan, trace, violation: { invariant, message } }, recording)
+    return { file, bytes, needsModule: recording === null }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     return { why: error.message }

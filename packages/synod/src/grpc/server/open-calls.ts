@@ -35,7 +35,8 @@ import type { StreamCall, StreamCallOwner } from './stream-call.ts'
  *     with an error        failCall              abort
  *     in mid-response      resetCall             resetCall
  *
- * All of them lead to `close`, which removes the call. If the connection is lost, `cancelAll` does that instead.
+ * All of them lead to `close`, which removes the call. If the connection is lost, `cancelAll` does that instead. A call
+ * `isAnswered` once it has a response, which may still be queued, and `isOver` once it has been removed.
  */
 export class OpenCalls implements CallOwner, StreamCallOwner {
   readonly peer: string
@@ -46,6 +47,7 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
   readonly backlog: ResponseBacklog
   readonly pageWriter: PageWriter
   private readonly connection: CallConnection
+  /** What all connections of the server share, such as its limits, its memory budget and its counters. */
   private readonly shared: ServerContext
   private readonly onIdle: () => void
   private readonly headerWriter: Answers
@@ -101,7 +103,10 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     return true
   }
 
-  /** Counts a new call. Returns false if the caller must fail it for lack of memory. It is counted either way. */
+  /**
+   * Counts a new call, for the whole server (`shared.counts`) and for its method (`head.counts`). `head` is the
+   * request's parsed headers. Returns false if the caller must fail the call for lack of memory.
+   */
   admit(head: RequestHead): boolean {
     this.shared.counts.streamsOpened++
     this.shared.counts.streamsOpen++
@@ -116,9 +121,13 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     return this.pressure.admit(head)
   }
 
-  /** Sends or queues a unary response. `responseWritten` follows once it has been written. */
+  /**
+   * Sends or queues a unary response. It consists of `message` and then the parts in `tail`, which are not copied.
+   * `responseWritten` follows once it has been written.
+   */
   sendResponse(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const tailLength = tail?.reduce((sum, part) => sum + part.length, 0) ?? 0
+    // `holdResponse` charges the response to the memory budget, which may abort the call.
     const wasAborted = !this.backlog.holdResponse(call, message.length + tailLength)
     if (wasAborted) return
 
@@ -155,7 +164,6 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     this.connection.scheduleFlush()
   }
 
-  /** Called when a handler has thrown. */
   handlerThrew(call: AnyCall, error: unknown): void {
     this.shared.log.error('a handler failed', { path: call.path, peer: this.peer, error })
     if (call.isStreaming) this.abort(call, Code.internal, 'internal error')
@@ -209,6 +217,7 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     }
   }
 
+  /** Creates the claim through which a call reserves memory for its response from the server's budget. */
   claimResponse(call: AnyCall): MemoryClaim {
     return this.backlog.claimResponse(call)
   }
@@ -252,7 +261,8 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
   /** Ends a call whose response has begun. Only RST_STREAM can tell the client that the rest is missing. */
   resetCall(call: AnyCall, code: number): void {
     this.connection.sendRstStream(call.id, ErrorCode.cancel)
-    // Ignore what the client has already sent, and keep `close` from sending a second RST_STREAM.
+    // `remoteClosed` means that the client has finished sending. If it has not, its frames in flight must be ignored.
+    // Setting the flag keeps `close` from sending a second RST_STREAM.
     if (!call.remoteClosed) this.connection.rememberClosed(call.id)
     call.remoteClosed = true
     this.close(call, code)

@@ -82,11 +82,15 @@ export interface Configurations<Operation> {
   readonly all: readonly Configuration[]
 }
 
+/** Returns the sorted IDs with one more. */
 export function inserted(ids: readonly number[], id: number): number[] {
   return [...ids, id].toSorted((a, b) => a - b)
 }
 
-/** Whether an identical unknown call with a lower ID has not taken effect yet. */
+/**
+ * Whether an identical unknown call with a lower ID, a _twin_, has not taken effect yet. If two calls `write 1` have
+ * timed out, it makes no difference which takes effect first, so the checker tries them only in the order of their IDs.
+ */
 export function hasUnplacedEarlierTwin<Operation>(
   call: OpenCall<Operation>,
   configuration: Configuration,

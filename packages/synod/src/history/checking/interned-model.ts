@@ -76,12 +76,12 @@ export class InternedModel<Operation, Result> {
   }
 
   /**
-   * Discards the states and results that are no longer needed. `renumber` must pass every ID that it still needs to
-   * `keep`, which returns the new ID. Returns the result of `renumber`.
+   * Discards the states and results that are no longer needed, which changes the IDs of the others. This method empties
+   * the tables, and then calls `renumber` once and returns its result. `renumber` must call `keep` with each ID that it
+   * still needs. That copies the value into the new tables, and returns its new ID.
    */
   compact<T>(renumber: (keep: (id: number) => number) => T): T {
-    // From here on, these three constants are the old tables. `keep` copies from them into the new, empty ones.
-    const { values, texts, transitions } = this
+    const { values: oldValues, texts: oldTexts, transitions: oldTransitions } = this
     this.ids = new Map()
     this.values = []
     this.texts = []
@@ -91,14 +91,14 @@ export class InternedModel<Operation, Result> {
     const keep = (id: number): number => {
       // `noState` is negative, and stays as it is.
       if (id < 0) return id
-      const newId = newIds.get(id) ?? this.intern(texts[id], values[id])
+      const newId = newIds.get(id) ?? this.intern(oldTexts[id], oldValues[id])
       newIds.set(id, newId)
       return newId
     }
     const renumbered = renumber(keep)
 
     // Keep the cached transitions whose two states have both survived.
-    for (const [state, steps] of transitions) {
+    for (const [state, steps] of oldTransitions) {
       const kept = [...steps].flatMap(([text, to]): [string, number][] => (newIds.has(to) ? [[text, keep(to)]] : []))
       if (newIds.has(state) && kept.length > 0) this.transitions.set(keep(state), new Map(kept))
     }

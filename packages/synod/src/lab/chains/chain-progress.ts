@@ -6,17 +6,18 @@ import type { AnyState, ChainOptions } from './chain-description.ts'
 
 /**
  * Returns a check that the core has made progress. All of its nodes must have the same newest block. In addition, each
- * node's `progressHeight` must exceed the length of the core's longest chain at the time when the faults ended.
+ * node's `settledHeight` must exceed the length of the core's longest chain at the time when the faults ended. That
+ * height is the number of final blocks, unless the chain's description defines it differently.
  */
 export function createProgressCheck<State extends AnyState>(
-  progressHeight: (state: State) => number,
+  settledHeight: (state: State) => number,
 ): (core: readonly ParticipantNode<State>[]) => boolean {
   let heightAfterFaults: number | undefined
 
   return (core) => {
     // The simulator first calls this check when the faults have just ended, so the first call sets the mark to beat.
     heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
-    const lowestHeight = Math.min(...core.map(({ state }) => progressHeight(state)))
+    const lowestHeight = Math.min(...core.map(({ state }) => settledHeight(state)))
     const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))
     return lowestHeight > heightAfterFaults && heads.size === 1
   }

@@ -5,15 +5,12 @@ import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
 import { anyChangedWithoutQuorum, anyElectedWithoutQuorum, termAt, type GlobalState } from './quorum-properties.ts'
 
-// The properties that `synod explore raft` checks in each global state. Most are the simulator's invariants
-// (`raftInvariants`), which watch a whole run. A search has no single run, so `inOneSituation` instead shows an
-// invariant the servers of one global state, one after another.
+// The properties that `synod explore raft` checks in each global state, or _situation_. A situation has each server's
+// `state` in memory, and the `durable` state on its disk. It also has a `history`, with facts about the path that led
+// to it, such as the leader of each term.
 //
-// A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least one,
-// which shows that the bounds are wide enough to be interesting.
-//
-// A global state (or _situation_) has each server's `state` in memory, and the `durable` state on its disk. It also has
-// a `history`, with facts about the path that led to it, such as the leader of each term.
+// A property of the kind `always` must hold in every situation, and its `broken` or `brokenHistory` describes a
+// violation. One of the kind `sometimes` must be `seen` in at least one, which shows that the search is wide enough.
 
 type RaftInvariant = (typeof raftInvariants)[number]
 
@@ -44,7 +41,11 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(hasOverwrittenEntry) },
 ]
 
-/** Converts one of the simulator's invariants to a property of a single global state. */
+/**
+ * Converts one of the simulator's invariants to a property. An invariant's `watch` creates a checker, which the
+ * simulator shows one server after each event of a run. A search has no single run, so `inOneSituation` instead shows
+ * it the servers of one situation, one after another.
+ */
 function asProperty(invariant: RaftInvariant): SystemProperty<RaftState, Message, EnginePast> {
   if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
 
@@ -99,7 +100,8 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
         const committedMemberships = state.memberships.filter(({ index }) => index <= state.commitIndex)
         const asIfNotAppended = { ...node, state: { ...state, memberships: committedMemberships } }
 
-        // Both must see every node, because an invariant compares a node with those that it has seen before.
+        // Report a violation only if both find one. Both must run in any case, because a checker compares a node with
+        // those that it has seen before.
         const violationUnderNewest = byNewest(node, nodes)
         const violationUnderCommitted = byCommitted(asIfNotAppended, nodes)
         return violationUnderNewest === undefined ? undefined : violationUnderCommitted

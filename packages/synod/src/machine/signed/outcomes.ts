@@ -54,12 +54,14 @@ export function asThrowable({ message, detail }: Rejected): Error {
 
 /** Creates the caller's error for a call that has thrown, or that Synod has refused. */
 export function rejectionOfCall(thrown: Thrown): Rejected {
+  // `rejectionOf` always gives the code `thrown`, so the test for that below only narrows the type. It puts the thrown
+  // error's own `code` and `data` into `detail.errorCode` and `detail.data`.
   const rejection = rejectionOf(thrown)
   const { detail } = rejection
   if (thrown.name !== refusalName || detail.code !== 'thrown') return rejection
 
-  // Undo `asThrowable`. The error's `data` is missing if it was too long to store. The only refusal with that much data
-  // is the one for an invalid input, with its list of `issues`. So the caller gets an empty list instead.
+  // This is a refusal, so undo `asThrowable`. Its `data` is missing if it was too long to store. That happens only to
+  // the list of `issues` for an invalid input, so an empty list takes its place.
   const fields = detail.data ?? { issues: [] }
   return new Rejected(thrown.message, { ...fields, code: detail.errorCode } as RejectedDetail)
 }

@@ -41,8 +41,9 @@ const decisionIndex = 1
  *     1 ? ?   It adopts 1, and reports that in the next round.
  *     ? ? ?   It tosses a coin for its next report.
  *
- * A node that decides announces that to the others, and normally stops voting. With Byzantine faults, the others may
- * still need its votes. It then keeps voting for a while, which is called helping (`helpOrStop`).
+ * A node that decides sends an _announcement_, such as "decided 1 in round 4". The others count that as its vote for 1
+ * in every round after 4, so it can normally stop voting. With Byzantine faults, they may still need its votes up to
+ * round 4. It then keeps voting for a while, which is called _helping_ (`helpOrStop`).
  *
  * The node's own votes are in `state.said`, whose index is the round minus 1. The votes that it has received are in
  * `state.heard`, and the announcements in `state.deciders`. Rounds count from 1, so round 0 means that the node has no
@@ -141,9 +142,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     const needed = options.faults === 'crash' ? 1 : options.f + 1
     if (agreeing.length < needed) return
 
-    // Our own announcement must name a round, and the others will count it as our vote in all rounds after that one.
-    // That is right only if some node had really decided by then. If the announcements name the rounds 1 and 4, the
-    // first may be a faulty node's, so we take 4: the latest claim is no earlier than that of an honest node.
+    // Our own announcement must name a round by which an honest node had really decided. If the announcements name the
+    // rounds 1 and 4, either may be a faulty node's. Only 4 is right in both cases, so we take the latest.
     const latestRound = Math.max(...agreeing.map(({ round }) => round))
     this.decide(latestRound, value)
   }
@@ -229,7 +229,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     this.env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
   }
 
-  /** Decides, and announces that to the others. They count the announcement as this node's vote in all later rounds. */
+  /** Decides, and announces that to the others. */
   private decide(round: number, value: Bit): void {
     const { state, env } = this
     const decided: Decided = { type: 'decided', round, value }
@@ -263,8 +263,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     // With crash faults, this node's announcement of its decision is enough for every other node to decide.
     if (options.faults === 'crash') return false
 
-    // In the rounds after the decision, the others count the announcement as this node's vote. Up to and including the
-    // round of the decision, they need real votes. With Byzantine faults, the last vote of a round is the proposal.
+    // The others need real votes only up to the end of the announced round. With Byzantine faults, a round ends with
+    // the proposal.
     const hasCastAllVotes = state.said[round - 1]?.proposal !== undefined
     if (hasCastAllVotes) return false
 

@@ -7,17 +7,20 @@ import type { Ballot } from './messages.ts'
 export const noBallot: Ballot = { round: 0, id: '' }
 
 /**
- * Rounds normally advance one at a time. A member supports a round at most this far above the one on its disk, and a
- * candidate campaigns at most this far above the round that a quorum has supported.
+ * Limits how far rounds can jump. Before a candidate campaigns, it asks the members whether they would _support_ a
+ * round, as in Raft's PreVote. The limit applies to both steps:
  *
- * The limit exists for members that lose journal records: such a member has forgotten its promise, but can ask a quorum
- * for their rounds, and then knows how high that promise can have been.
+ * 1. A member supports a round at most this far above the promise on its disk.
+ * 2. The candidate campaigns at most this far above the round that a quorum has supported.
+ *
+ * This helps a member that has lost journal records, and has forgotten its promise. If the highest promise in a quorum
+ * is in round 7, the forgotten one cannot be beyond round 207.
  */
 export const roundStepMax = 100
 
 /**
  * If a member has forgotten its promise and cannot reach all its peers, it skips this many rounds. That is well above
- * `roundStepMax`, so the new round is beyond the forgotten promise.
+ * twice `roundStepMax`, so the new round is beyond the forgotten promise.
  */
 export const skippedRounds: number = 10 * roundStepMax
 

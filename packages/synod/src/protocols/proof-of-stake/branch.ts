@@ -182,14 +182,14 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
   const { justified, justifiedEarlier, finalized } = countVotes(branch)
 
   // The time for including votes for the previous epoch ends now. A validator without one has missed that epoch.
-  const active = new Set(
+  const votersOfPreviousEpoch = new Set(
     branch.votes.filter(({ target }) => target.epoch === previous.epoch).map((vote) => vote.validator),
   )
   const afterLeak = ([id, stake]: readonly [NodeId, number]): readonly [NodeId, number] => {
-    if (active.has(id)) return [id, stake]
+    if (votersOfPreviousEpoch.has(id)) return [id, stake]
 
-    // `leakedStake` returns what is left after the penalty. Round that up, so that the penalty is rounded down, as in
-    // Ethereum. Otherwise even a tiny stake would lose a whole unit per epoch.
+    // `leakedStake` returns what is left after the penalty, which is all of it while finality is recent. Round up, as
+    // Ethereum does. Otherwise even a tiny stake would lose a whole unit per epoch.
     const epochsWithoutFinality = current.epoch - finalized.epoch
     const remaining = Math.ceil(leakedStake(stake, epochsWithoutFinality, leakQuotient))
     return [id, Math.max(0, remaining)]
@@ -219,21 +219,21 @@ function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlie
 function applyFinalityRules(branch: Branch): Pick<Branch, 'justified' | 'finalized'> {
   const links = linksOf(branch)
 
-  // `finalityAfter` applies Casper's rules. It takes the lists of justified and finalized checkpoints, and returns them
-  // with the new ones appended. It ignores a link whose source is not in the justified list.
-  //
-  // A source may be missing from `branch.justified` only because it has moved to `justifiedEarlier`. So put all
-  // justified sources at the front of the list for this call, and cut them off the result again.
-  const sources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
-  const before = { justified: [...sources, ...branch.justified], finalized: [branch.finalized] }
+  // `finalityAfter` applies Casper's rules, and appends to the lists of justified and finalized checkpoints. It counts
+  // a link only if its source is in the justified list. But an old source may have moved to `justifiedEarlier`, so the
+  // justified sources are put at the front of the list for this one call.
+  const prependedSources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
+  const before = { justified: [...prependedSources, ...branch.justified], finalized: [branch.finalized] }
 
   // The total is at least 1, so that nothing is finalized when no stake is left.
   const totalStake = Math.max(1, totalOf(branch.stakes))
   // A link's target always descends from its source here, because a branch has votes only for its own checkpoints.
   const isDescendant = (): boolean => true
-  const counted = finalityAfter(before, links, totalStake, isDescendant)
-  const finalized = counted.finalized.at(-1) ?? branch.finalized
-  const justified = counted.justified.slice(sources.length).filter(({ epoch }) => epoch >= finalized.epoch)
+  const after = finalityAfter(before, links, totalStake, isDescendant)
+
+  // Remove the prepended sources again, and the checkpoints that are older than the finalized one.
+  const finalized = after.finalized.at(-1) ?? branch.finalized
+  const justified = after.justified.slice(prependedSources.length).filter(({ epoch }) => epoch >= finalized.epoch)
   return { justified, finalized }
 }
 

@@ -71,7 +71,8 @@ export class Recovery {
     this.protocol = protocol
     this.diskId = diskId
 
-    // The guard compares `code.sums`, the checksums of the machine's source, to see whether `apply` has changed.
+    // The guard compares `code.sums`, the checksums of the machine's source, to see whether `apply` has changed. It
+    // calls `halt` if its disk fails, and `contradicted` if the member's state has diverged.
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
     const contradicted = (message: string): void => halt({ code: 'diverged', message })
     this.guard = new OutcomeGuard({ self, ports, isByzantine, code: code.sums, halt, contradicted })
@@ -97,6 +98,8 @@ export class Recovery {
 
     // Commands must get the same values from functions such as `crypto.randomUUID` as in the running member.
     wrapPlatform({ crypto, syncBuiltinESMExports })
+
+    // This also loads the snapshot into the machine.
     const log = await this.readLog()
     this.throwIfHalted()
 
@@ -109,8 +112,8 @@ export class Recovery {
     // snapshot, start from there. `loadedIndex` is the last log index that the machine's state now includes.
     const loadedIndex = await loadKeptState(data, log.snapshotIndex, this.install)
 
-    // As in a normal start, the guard reads its file, and then learns how many commands the loaded state contains and
-    // which member it works for.
+    // Start the guard as a member would: it reads its file (`load`, which reports any reason to halt), learns how many
+    // commands the loaded state contains (`snapshotAt`), and learns where the member's log ends (`opened`).
     this.haltReason ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.state.commands)
     if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: this.diskId })
@@ -142,6 +145,7 @@ export class Recovery {
   private async readLog(): Promise<Salvaged> {
     const { data, install, machine } = this
     const { codec, create } = engines[this.protocol]
+    // `install` loads a snapshot. `stored` is for a storage that keeps its state in files of its own.
     const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
     // The engine only reads the journal and never runs, so it gets placeholder settings.
     const settings = neverStarted({ digest: nativeDigest })
@@ -168,20 +172,20 @@ export class Recovery {
     const entries = entriesOf(log)
     this.announceAsDecided(entries)
 
-    const control = new ReplaySlices()
+    const slices = new ReplaySlices()
     const noWaitingCallers = undefined
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
       // `applyInSteps` takes the entry's first step, and `proceed` each further one. Both return true if more remain.
-      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, control)
+      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, slices)
 
       // Pause if the machine has stopped within the entry, or if the entry has used up the slice.
-      while (isUnfinished || control.isSliceOver) {
+      while (isUnfinished || slices.isSliceOver) {
         this.haltIfWaitingForVotes()
         this.throwIfHalted()
         await nextTick()
-        control.beginSlice()
-        if (isUnfinished) isUnfinished = machine.proceed(control)
+        slices.beginSlice()
+        if (isUnfinished) isUnfinished = machine.proceed(slices)
       }
     }
   }

@@ -16,7 +16,8 @@ interface SuspensionParts {
 export function suspendOrResume(parts: SuspensionParts): Operation | undefined {
   const { machine, code } = parts
 
-  // `declared` is undefined if the machine has a single `apply` function, which takes any command.
+  // The commands that this code declares for the running version, by name. Undefined if the machine has a single
+  // `apply` function, which takes any command.
   const declared = handlersOf(code.machine)?.at(machine.version)?.commands
   // The keys of these maps are the names of the commands that the pending and the waiting timers would run.
   const { pendingCommands, waitingCommands } = machine.system.timers
@@ -40,7 +41,6 @@ function allHaveSameCommands({ member, machine, code }: SuspensionParts): boolea
   const { committedMembership } = member.status
   const differing = membersWithOtherCommands(committedMembership, code, machine.version)
 
-  // Wait for every member whose commands differ, except for a non-voter that is unreachable. That one may never return,
-  // and would then delay the timers forever.
+  // Only an unreachable non-voter is allowed to differ. It might never return, and would then delay the timers forever.
   return differing.every((id) => !committedMembership.voters.includes(id) && member.isUnreachable(id))
 }

@@ -20,7 +20,7 @@ export interface TransportContext {
   readonly identity: Identity
   /** A random ID for this start of the process, which lets peers detect two processes that run as the same member. */
   readonly process: string
-  /** This member's contact in the membership at the moment. */
+  /** Returns this member's current _contact_: its metadata in the membership, such as its addresses. */
   readonly contact: () => string
   /** The member, which receives the frames and decides on handshakes. */
   readonly host: GuardedHost
@@ -33,9 +33,11 @@ export interface TransportContext {
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits
   /**
-   * Returns why a peer that runs the first release (0.1.0, build 78bc5fe) must be refused, or undefined to accept it.
+   * Synod's first release (0.1.0, build 78bc5fe) lacks features that the cluster may have begun to use. Returns why a
+   * peer that runs it must be refused, or undefined to accept it.
    */
   readonly refuseFirstRelease: () => string | undefined
+  /** The traffic counters for each peer, which the connections update. */
   readonly traffic: Traffic
   /** The round-trip time to a peer, or 0 if it is unknown or as short as on a local network. */
   readonly roundTrip: (to: NodeId) => Milliseconds

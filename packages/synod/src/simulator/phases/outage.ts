@@ -55,15 +55,19 @@ export interface OutageContext<Simulated extends SimulatedNode> {
  *   succeed promptly.
  * - After the faults are removed, every member recovers without a restart.
  *
- * The faults last for three phases of equal length, and the writes must make progress in all of them. The first two
- * phases leave time for the failover, and for a member with a full disk to use up the space that its journal has
- * reserved. So the health reports are checked only in the third.
+ * The steps, with their times as multiples of `patience`:
+ *
+ *     1/4          Members that were cut off or down reconnect.
+ *     up to 1/2    The cluster gets a leader, and all members catch up. Then the faults begin.
+ *     1/2, 1/2     Phases 1 and 2: only the writes are checked. This leaves time for the failover, and for a member
+ *                  with a full disk to use up the space that its journal has reserved.
+ *     1/2          Phase 3: the health reports are checked too. Then the faults are removed.
+ *     up to 1      All members recover. They also get the system's `catchUpTime`.
  *
  * Returns the minority. It is empty if earlier faults have left the cluster without a member to spare.
  */
 export function runOutage<Simulated extends SimulatedNode>(context: OutageContext<Simulated>): readonly NodeId[] {
   const { patience } = context
-  // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
   // `spare` is the number of members that may fail while the others still form a quorum.
@@ -121,9 +125,10 @@ class Outage<Simulated extends SimulatedNode> {
     this.service = service
     const { members, leader, spare } = service
 
-    const order = shuffled(context.world.draws.for('the minority'), members)
-    this.faulty = assignFaults(context.faults.slice(0, spare), order, leader)
-    this.healthy = order.filter((id) => !this.faulty.has(id))
+    // Each fault is meant for the leader or for a follower, and goes to the first such member that has no fault yet.
+    const shuffledMembers = shuffled(context.world.draws.for('the minority'), members)
+    this.faulty = assignFaults(context.faults.slice(0, spare), shuffledMembers, leader)
+    this.healthy = shuffledMembers.filter((id) => !this.faulty.has(id))
     this.isPartialPartition = [...this.faulty.values()].some(({ type }) => type === 'partial')
     this.expectations = new HealthExpectations({
       latency: context.latency,
@@ -143,6 +148,7 @@ class Outage<Simulated extends SimulatedNode> {
     for (const id of this.healthy) this.keepWriting(id)
     this.keepPollingHealth()
 
+    // Run the first two phases, and then the third, unless the writes have got stuck.
     const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runThirdPhase(phaseTime)
     this.isWriting = false
     if (hasServed) {
@@ -203,9 +209,10 @@ class Outage<Simulated extends SimulatedNode> {
     const limit = patience / 2
     // In a partial partition, it is enough that one member serves, so the most recent acknowledgement counts.
     // Otherwise all healthy members must serve, so the member that has waited longest counts.
-    const selectTime = this.isPartialPartition ? Math.max : Math.min
-    const hasWaitedTooLong = (): boolean => world.now - selectTime(...this.acknowledgedAt.values()) > limit
+    const newestOrOldest = this.isPartialPartition ? Math.max : Math.min
+    const hasWaitedTooLong = (): boolean => world.now - newestOrOldest(...this.acknowledgedAt.values()) > limit
     const afterEvent = (): boolean => {
+      // `isLeaderCertain` means that there are neither long delays nor a partial partition to excuse a problem.
       if (this.expectations.isLeaderCertain) for (const id of this.healthy) this.checkReportsNoProblem(id)
       return hasWaitedTooLong()
     }

@@ -21,9 +21,9 @@ export interface RowSums {
  * 1. It ignores the part of a text after a NUL character.
  * 2. On some Node.js versions, it ignores the values before an empty blob.
  *
- * So there is a second hash, which has neither flaw. It is called the _whole hash_, because it covers the whole row. It
- * is computed only for the rows that the flaws affect, and feeds two more sums. Inserting a row with the
- * flawed hash F and the whole hash W adds:
+ * A second hash, the _whole hash_, has neither flaw. It is computed only for the affected rows, and feeds two more
+ * sums. `wholeSum` lets members compare the data that `sum` misses, and `correction` lets them compare `sum` across
+ * Node.js versions. Inserting a row with the flawed hash F and the whole hash W adds:
  *
  *     the row has           to sum   to wholeSum   to correction
  *     ordinary values       F
@@ -94,9 +94,9 @@ export class ChangeChecksum {
   }
 
   /**
-   * Like `rewind`, after a statement has failed. Usually SQLite has undone the statement. But with OR FAIL, for
-   * example, the rows that it changed before the failure stay changed. `sum` is rewound all the same, and so misses
-   * those changes. They are added to `wholeSum` instead, so that the members still compare them.
+   * Like `rewind`, after a statement has failed. Usually SQLite has undone the whole statement. But if an
+   * `INSERT OR FAIL` fails at its third row, for example, the first two stay in the table. `sum` is rewound all the
+   * same, so their hashes are added to `wholeSum` instead, where the members still compare them.
    */
   rewindStatement(before: RowSums): void {
     const addedByStatement = totalOf(this) - totalOf(before)

@@ -21,18 +21,6 @@ const foreignKeyPragma =
  * - Violations are checked only at the end of the migration.
  * - DROP TABLE does not see the rows that refer to the table, so it runs no ON DELETE actions on them.
  *
- * The suspension begins with any pragma for foreign keys, or with dropping a table that has ON DELETE actions pointing
- * at it. It lasts until the end of the migration, even after `PRAGMA foreign_keys = ON`, because drizzle-kit writes
- * that pragma after the first of several rebuilds.
- *
- * The three flags of this class last for different spans. In a typical rebuild:
- *
- *     statement                     isSuspended   isPragmaOff   isDropping
- *     PRAGMA foreign_keys = OFF     true          true          false
- *     INSERT INTO copy SELECT …     true          true          false
- *     DROP TABLE original           true          true          true
- *     PRAGMA foreign_keys = ON      true          false         false
- *
  * The caller takes these steps for each statement, and calls `resume` at the end of the migration:
  *
  * 1. It offers the statement to `runPragma`. If that handles the statement, there is nothing more to do.
@@ -42,8 +30,11 @@ const foreignKeyPragma =
 export class MigrationForeignKeys {
   private readonly db: DatabaseSync
   /**
-   * Whether the suspension has begun. It never becomes false again. SQLite may then have missed a violation, so the
-   * caller must run `checkForeignKeys` at the end.
+   * Set by any pragma for foreign keys, or by dropping a table that has ON DELETE actions pointing at it. SQLite may
+   * then miss a violation, so the caller must run `checkForeignKeys` at the end.
+   *
+   * Not even `PRAGMA foreign_keys = ON` clears it, because the migration tool drizzle-kit writes that pragma after the
+   * first of several rebuilds.
    */
   isSuspended = false
   /** Whether the last `PRAGMA foreign_keys` said OFF. This decides only whether `beforeStatement` refuses actions. */
@@ -65,8 +56,9 @@ export class MigrationForeignKeys {
     const found = foreignKeyPragma.exec(tokens.join(' '))?.groups
     if (found === undefined) return 0
 
-    // Each of the three pragmas begins the suspension, whatever its value.
     if (tokens[1] === 'FOREIGN_KEYS') this.isPragmaOff = found['off'] !== undefined
+
+    // Each of the three pragmas begins the suspension, whatever its value.
     this.isSuspended = true
     this.db.exec('PRAGMA defer_foreign_keys = ON')
     return length
@@ -117,9 +109,9 @@ export class MigrationForeignKeys {
    * without asking the authorizer.
    */
   afterStatement(): void {
-    // `total_changes()` counts the changed rows of all tables since the connection was opened. `changes()` counts those
-    // of the last statement, and only in the dropped table itself. If no other table has changed, subtracting the
-    // second from the first gives the total from before the statement.
+    // `total_changes()` counts the changed rows of all tables since the connection was opened, and `changes()` only
+    // those that the statement has removed from the dropped table. If the total has risen from 100 to 110, and
+    // `changes()` is 7, then three rows of other tables have changed.
     const hasChangedOtherTables = this.isDropping && this.count('total_changes() - changes()') > this.changesBefore
     if (hasChangedOtherTables)
       throw new Error('with this version of SQLite, DROP TABLE changes the rows that refer to the table')

@@ -10,7 +10,7 @@ export function appendOperation(command: Writer, operation: Uint8Array): void {
   command.bytes(operation)
 }
 
-/** Receives a batch of decoded operations before the first of them is taken, for prefetching. */
+/** Receives each decoded batch before it is taken, so that the store can load its keys into the CPU caches. */
 type Prefetch = (operations: readonly (Operation | Malformed)[]) => void
 
 /** The size of the length that precedes each operation. */
@@ -36,11 +36,10 @@ export class Operations {
   /** How many operations of the batch have been taken. */
   private taken = 0
 
-  /** `foresee` is called with each batch, so that the store can prefetch for it. */
-  constructor(command: Uint8Array, foresee?: Prefetch) {
+  constructor(command: Uint8Array, prefetch?: Prefetch) {
     this.reader = new Reader(command)
     this.commandLength = command.length
-    this.prefetch = foresee
+    this.prefetch = prefetch
   }
 
   /** Returns the operations that have not been taken yet, in a copy that outlives the command's own bytes. */
@@ -68,8 +67,8 @@ export class Operations {
     this.batch = [this.decodeNext()]
     this.taken = 0
 
-    // A malformed operation also ends the batch, because its error is expensive to create. Each call of `rest` causes
-    // the untaken operations to be decoded again, so the errors of a whole batch could otherwise be created many times.
+    // A malformed operation also ends the batch. Its error is expensive to create, and after each call of `rest`, the
+    // untaken operations are decoded again. This way, at most one error is created again each time.
     while (!(this.batch.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
       this.batchOffsets.push(this.nextOffset)
       this.batch.push(this.decodeNext())

@@ -62,6 +62,9 @@ const noChanges: readonly KeyValue[] = []
  *     after `commit`    102       102            8               8
  *
  * Deleting many keys takes long, so it is done in steps, between which other work can run.
+ *
+ * A change is identified by its _place_, its position in the log, and a key by a numeric ID. `store.find` returns a
+ * key's ID, and `store.table.current` the place of that key's value. Each returns 0 if there is none.
  */
 export class RevisionWriter {
   private readonly store: WritableStore
@@ -135,7 +138,6 @@ export class RevisionWriter {
   checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest): StoreError | undefined {
     const { store } = this
     const needsExistingKey = ignoreValue || ignoreLease
-    // `current` is the place of the key's value, or 0 if the key does not exist.
     if (needsExistingKey && store.table.current(store.find(key)) === 0) return errors.keyNotFound
     if (lease !== 0n && store.leases.get(lease) === undefined) return errors.leaseNotFound
     return undefined
@@ -146,24 +148,23 @@ export class RevisionWriter {
     const { store } = this
     store.tally.puts++
 
-    // `before` is the place of the key's current value, and `page` is the part of the log that has it. If the key does
-    // not exist, the place is 0 and there is no page.
-    const key = store.find(request.key)
-    const before = store.table.current(key)
-    const page = before === 0 ? undefined : store.log.pageOf(before)
+    // The log is divided into pages. `oldPage` has the key's current value, and is undefined if the key does not exist.
+    const keyId = store.find(request.key)
+    const oldPlace = store.table.current(keyId)
+    const oldPage = oldPlace === 0 ? undefined : store.log.pageOf(oldPlace)
     const modRevision = store.revision + 1
     // `true` includes the value in the pair.
-    const prevKv = request.prevKv ? page?.keyValue(before, true) : undefined
+    const prevKv = request.prevKv ? oldPage?.keyValue(oldPlace, true) : undefined
 
     this.append({
       bytes: request.key,
-      key,
+      key: keyId,
       modRevision,
       position: this.changeCount,
-      createRevision: page?.createRevision(before) ?? modRevision,
-      version: (page?.version(before) ?? 0) + 1,
-      lease: request.ignoreLease ? (page?.lease(before) ?? 0n) : request.lease,
-      value: request.ignoreValue ? (page?.value(before) ?? noBytes) : request.value,
+      createRevision: oldPage?.createRevision(oldPlace) ?? modRevision,
+      version: (oldPage?.version(oldPlace) ?? 0) + 1,
+      lease: request.ignoreLease ? (oldPage?.lease(oldPlace) ?? 0n) : request.lease,
+      value: request.ignoreValue ? (oldPage?.value(oldPlace) ?? noBytes) : request.value,
     })
     return { type: 'put', revision: modRevision, prevKv }
   }
@@ -173,7 +174,7 @@ export class RevisionWriter {
     const { store } = this
     store.tally.deletes++
     const changesBefore = this.changeCount
-    const first = store.log.end
+    const firstDeletion = store.log.end
 
     // With `prevKv`, the client wants the deleted key-value pairs. They can get into the result in two ways:
     //
@@ -193,7 +194,7 @@ export class RevisionWriter {
       deleted: this.changeCount - changesBefore,
       prevKvs,
     } as const
-    lateReader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
+    lateReader?.readLater(result, new DeletedPairs(store.log, firstDeletion, result.deleted))
     return result
   }
 

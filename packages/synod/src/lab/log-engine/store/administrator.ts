@@ -12,7 +12,9 @@ const transferTimeout = 10 * pace
 
 /** The checks that must hear of each membership change, and of its response. */
 interface ChangeChecks<Message, Durable> {
+  /** Checks that each acknowledged change takes effect, and that no rejected one does. */
   readonly changesCheck: MembershipChangesCheck
+  /** Checks that no change leaves the cluster without a working quorum. */
   readonly quorumCheck: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
 }
 
@@ -27,7 +29,7 @@ export class Administrator<Message, Durable> {
     this.checks = checks
   }
 
-  /** Submits an operation at a member. A node without a process does not respond. */
+  /** Submits an operation at a member. Unless that is down, `answer` gets `ok`, `rejected` or `unknown`. */
   submit(id: NodeId, request: EngineAdminOperation, answer: (how: Answer) => void): void {
     const { member } = this.stage.world.node(id)
     if (member === undefined) return
@@ -57,6 +59,7 @@ export class Administrator<Message, Durable> {
       let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
       if ('membership' in outcome) {
         how = 'ok'
+        // An operator may now switch a removed voter off, so the cluster must no longer need the old voters.
         checkReleasedVoters(this.stage, changes, outcome.index)
       }
 

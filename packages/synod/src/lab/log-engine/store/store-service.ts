@@ -4,8 +4,8 @@ import type { Service, World } from '../../../simulator/index.ts'
 import { encodeOperation, type StoreContext } from '../../../store/index.ts'
 
 /**
- * The first writes are large, so that they use up the segment files that the journal has prepared or can reuse. This
- * many are enough for that, and later writes are small.
+ * A member notices a full disk only when it has used up the segment files that its journal has prepared or can reuse.
+ * So this many writes at the beginning are large, and later ones are small.
  */
 const largeWrites = 100
 
@@ -44,19 +44,18 @@ export function storeService<Message, Durable>(
     return status.leader === leader && status.term === term
   }
 
-  // The simulator slows the disks down only if the cluster can be expected to cope (`hasTimeToSpare`). The network must
-  // not have long delays, and two more conditions must hold.
-  //
-  // First, PBFT works only on the log indexes within a window. That must have room for a request from each member and a
-  // checkpoint, or the members wait for each other's syncs. We ask for two indexes per voter. The other engines have no
-  // window.
+  // The simulator slows the disks down only if the cluster can be expected to cope (`hasTimeToSpare`). That needs a
+  // network without long delays, and the two conditions below.
+
+  // PBFT works only on the log indexes within a window. If that cannot hold a request from each member and a
+  // checkpoint, the members wait for each other's syncs. So we ask for two indexes per voter. Only PBFT has a window.
   const hasRoomForAll = members.every((id) => {
     const { window, membership } = member(id).status
     return window === undefined || window.high - window.low >= 2 * membership.voters.length
   })
 
-  // Second, a write is allowed the time of a few syncs. In that time, the engine must be able to decide all the
-  // commands that the members have in flight.
+  // A write is allowed the time of a few syncs, in which the engine must be able to decide all commands in flight. By
+  // default a member has up to two (`proposals.undecided`), so five members need an engine that decides 10 in 8 syncs.
   const commandsInFlightPerMember = 2
   const syncsPerWrite = 8
   const isFastEnough = commandsInFlightPerMember * members.length <= syncsPerWrite * commandsPerSync

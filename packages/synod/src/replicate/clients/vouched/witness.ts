@@ -30,6 +30,9 @@ interface Waiter {
  *
  * The witness waits until this member knows the outcomes or the events from the log, and returns them with the member's
  * signature. If the client asks for it, the witness also proposes the batch.
+ *
+ * A member signs outcomes only while it _serves calls_ (`state.allows.calls`). It does not serve them while it is
+ * catching up or being repaired, for example.
  */
 export class Witness {
   private readonly replica: Replica
@@ -123,11 +126,10 @@ export class Witness {
   private parseBatch({ about, text }: Question): CommandBatch | undefined {
     const { machine, state, transitions } = this.replica
     if (!machine.state.rules.signedBatches) {
-      // Signed batches are turned on only once all members run a release that has them. But if this member does not
-      // serve calls at present, its state may simply be behind. It then reports its `obstacle`, the reason why it does
-      // not serve, instead of asking for an upgrade.
-      const obstacle = state.allows.calls ? undefined : transitions.obstacle
-      throw obstacle === undefined ? needsUpgrade() : new Rejected(obstacle, { code: 'no-leader' })
+      // Signed batches are off until the cluster has finalized an upgrade. But a member that does not serve calls may
+      // just not have applied that upgrade yet, so it says why it does not serve.
+      const whyNotServing = state.allows.calls ? undefined : transitions.obstacle
+      throw whyNotServing === undefined ? needsUpgrade() : new Rejected(whyNotServing, { code: 'no-leader' })
     }
 
     try {
@@ -146,13 +148,12 @@ export class Witness {
 
   /** Called once this member's proposal of the batch has been applied, or has failed. */
   private onProposalEnded(waiter: Waiter, failure: Failure | undefined): void {
-    // Normally the outcomes are known by now. The rest of this method matters only if the waiter is still waiting.
+    // Normally the outcomes are known by now, and the calls of `failIfWaiting` below then do nothing.
     this.resolveIfKnown(waiter)
     if (failure !== undefined) return this.failIfWaiting(waiter, failure)
 
-    // The batch was applied. If the waiter still has no outcomes, there are two possible reasons. Either the batch's
-    // signature was invalid, or this member does not serve calls and so withholds all outcomes. Only the first is
-    // final.
+    // A batch that was applied without outcomes had an invalid signature. A member that does not serve calls has not
+    // looked for the outcomes at all, so there the waiter keeps waiting.
     if (this.replica.state.allows.calls) this.failIfWaiting(waiter, forged())
   }
 
@@ -165,7 +166,7 @@ export class Witness {
     for (const waiters of this.waiters.values()) for (const waiter of waiters) this.resolveIfKnown(waiter)
   }
 
-  /** Resolves a waiter if its outcomes are known. While this member does not serve calls, it signs no outcomes. */
+  /** Resolves a waiter if this member serves calls, and knows the outcomes. */
   private resolveIfKnown(waiter: Waiter): void {
     const { machine, state } = this.replica
     const { digest, commands } = waiter
