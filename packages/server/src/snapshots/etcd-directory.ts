@@ -88,15 +88,18 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
     )
   }
 
-  // The database has the format of a saved snapshot, except that no checksum follows it.
+  // The database has the format of a saved snapshot, except that no checksum follows it. Its revisions stay unchanged.
   const { machine } = await readSnapshot(database, { skipHashCheck: true, bumpRevision: 0, markCompacted: false })
-  const { applied, hasAlarm, members } = readBookkeeping(database)
+  const { applied: lastAppliedIndex, hasAlarm, members } = readBookkeeping(database)
 
+  // Apply the WAL's entries after that index. `replay` throws `NotReplayable` if it cannot tell what etcd has done with
+  // a write. For example, an active alarm, such as that for a full database, may have made etcd reject it.
   try {
-    const { requests, last } = withReadErrors(wal, () => readWal(wal, applied))
+    const { requests, last } = withReadErrors(wal, () => readWal(wal, lastAppliedIndex))
     const replayed = replay(machine.store, requests, hasAlarm)
     return { machine, replayed, last, members: members.length }
   } catch (error) {
+    // A `WireError` means that an entry is damaged or missing.
     if (!(error instanceof WireError || error instanceof NotReplayable)) throw error
 
     const why = error instanceof WireError ? error.message : `only etcd can apply ${error.message}`

@@ -34,34 +34,40 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
 
-  // A `Credentials` holds one certificate with its key and CA, and is undefined here if no files are configured. The
-  // client port's certificate must be valid for a TLS server, at the hosts that the member advertises to clients.
-  const clients =
+  // A `Credentials` holds one certificate with its key and CA. Each of them below is undefined if its files are not
+  // configured. The client port's certificate must be valid for a TLS server, at the member's advertised hosts.
+  const clientPort =
     tls.clients && new Credentials(tls.clients, ['server'], hostCheck(clientHosts(config)), log, isRestart)
 
-  // `peers` is the peer port's certificate, and `outgoing` an optional second one for connecting to other members. The
-  // two flags are rules for another member's certificate:
+  // `outgoing` is an optional separate certificate for connecting to other members. The two flags say what this member
+  // requires of another member's certificate:
   //
-  // - `needsName`: it must contain that member's name. Otherwise the member's host is enough.
-  // - `acceptsOneUsage`: one without a name may be valid only for servers or only for clients, instead of for both.
-  const { peers, outgoing, needsName, acceptsOneUsage } = openPeerCredentials(config, clients, log, isRestart)
+  // - `needsName`: it must contain that member's name. If false, the member's host is enough.
+  // - `acceptsOneUsage`: if it has no name, it may be valid only for TLS servers or only for TLS clients. If false, it
+  //   must be valid for both, which sets it apart from an application's certificate.
+  const {
+    peers: peerPort,
+    outgoing,
+    needsName,
+    acceptsOneUsage,
+  } = openPeerCredentials(config, clientPort, log, isRestart)
 
   // Watch the files. A bug in that background job is logged, and must not stop the member.
-  const all = [clients, peers, outgoing].filter((credentials) => credentials !== undefined)
+  const all = [clientPort, peerPort, outgoing].filter((credentials) => credentials !== undefined)
   const job = new SideJob('the check of the certificates', log)
   const poller = new CertificatePoller(all, log, (error) => job.failed(error))
 
   // A port has either a self-signed certificate (`automatic`) or one from a file, or neither if it does not use TLS.
   const automatic = automaticCredentials(config)
-  const clientsFromFiles = clients && {
-    ...callbacksOf(clients),
+  const clientsFromFiles = clientPort && {
+    ...callbacksOf(clientPort),
     // If a CA (`authority`) is configured, clients must present a certificate too.
-    requiresCertificate: clients.settings.authority !== undefined,
+    requiresCertificate: clientPort.settings.authority !== undefined,
   }
-  const peersFromFiles = peers && {
-    ...callbacksOf(peers),
+  const peersFromFiles = peerPort && {
+    ...callbacksOf(peerPort),
     // `context` is what this member presents when it connects to another.
-    context: (outgoing ?? peers).context,
+    context: (outgoing ?? peerPort).context,
     firstNames: firstNames(config),
     identifiesByHost: !needsName,
     acceptsOneUsage,
@@ -83,7 +89,10 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   }
 }
 
-/** The functions through which a server gets the current certificate, learns of renewals, and checks the other side. */
+/**
+ * The functions that a TLS server calls: `options` returns the current certificate, `onRenewed` adds a listener for
+ * reloads, and `refuses` says why the other side's certificate is not allowed although its CA is trusted.
+ */
 function callbacksOf({
   options,
   onRenewed,

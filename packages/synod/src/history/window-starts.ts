@@ -8,7 +8,11 @@ import type { Model } from './model.ts'
 // at a moment when no call is in flight.
 //
 // The earlier calls can often be linearized in several ways, which the checker calls _configurations_. Each leaves the
-// model in some state, so a window can have several _starts_.
+// model in some state, so a window can have several _starts_. For example, after a concurrent `write 1` and `write 2`,
+// there is one start with the state 1, and one with the state 2.
+//
+// A call has the times at which it was `invoked` and `returned`. Here, any `outcome` other than `ok` counts as unknown:
+// the call may take effect at any later time, or never.
 
 /**
  * A window has at most this many starts. The caller shrinks the window by leaving out calls on trial, and each trial
@@ -30,9 +34,11 @@ export interface Start<Operation, Result, State> {
 }
 
 /**
- * Feeds `prefix`, the calls up to the blocked one, to a checker, one event at a time. Returns the `starts` of the last
- * moment at which a window can begin. `possible` describes the states that were possible just before the blocked call
- * returned, and is empty if the checker has given up.
+ * Feeds `prefix`, the calls up to the blocked one, to a checker, one event at a time. Returns:
+ *
+ * - `starts`: those of the last moment at which a window can begin.
+ * - `possible`: a description of each state that was possible just before the blocked call returned. It is empty if the
+ *   checker has given up.
  */
 export function findStarts<Operation, Result, State>(
   prefix: readonly Call<Operation, Result>[],
@@ -54,6 +60,8 @@ export function findStarts<Operation, Result, State>(
     // `current.all` lists the configurations. If there are too many, the window begins at an earlier moment.
     if (checker.current.all.length <= startsMax) starts = startsAt(time, checker, prefix, model)
   }
+
+  // The checker has no configuration left after the violation, but keeps those from just before it.
   return { starts, possible: checker.search.describe(checker.beforeLastOutcome) }
 }
 
@@ -91,7 +99,10 @@ export function initialStart<Operation, Result, State>(
   return { state: model.initial, text: textOf(model.initial, model), calls }
 }
 
-/** Returns the state's description, or else its encoding. The text is empty if the model has neither ('lineage'). */
+/**
+ * Returns the state's description, or else its encoding. A model that identifies a state by the operations that led to
+ * it has the word 'lineage' in place of the function `encode`. Without a description, its text is empty.
+ */
 function textOf<Operation, Result, State>(state: State, model: Model<Operation, Result, State>): string {
   return model.describeState?.(state) ?? (model.encode === 'lineage' ? '' : model.encode(state))
 }

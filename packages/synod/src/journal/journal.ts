@@ -54,7 +54,10 @@ export class JournalUnreadable extends Error {
 
 /** The records that share one write and one sync. */
 interface Flush {
-  /** The encoded records. */
+  /**
+   * The encoded records. A `Writer` has two parts: the encoded fields (`control`, of which `length` bytes are in use),
+   * and the bytes of any commands (`payloadLength` in total), which it refers to without a copy.
+   */
   readonly body: Writer
   /** How many there are. */
   records: number
@@ -75,12 +78,6 @@ const spareWritersMax = 4
  *     flush()                  writes a and b, and starts a sync
  *     append(c), flush()       c waits, because that sync is in progress
  *     the sync completes       reports `durable(2)`, writes c, and starts the next sync
- *
- * A startup repairs the files in three stages:
- *
- * 1. `open` only reads, and plans the repairs.
- * 2. `begin` writes again what may not be synced, overwrites bad blocks in unused files, and appends a checkpoint.
- * 3. Once that checkpoint is durable, `onFlushSynced` overwrites the bad blocks in the segments in use.
  *
  * These terms are used below:
  *
@@ -125,7 +122,11 @@ export class Journal<Durable> {
   /** Whether that file has writes that are not synced. */
   private hasUnsyncedWrites = false
 
-  // Writes that `open` has planned, and that are made after `begin`
+  // Repairs. A startup makes them in three stages, and these fields carry the plan from the first to the others:
+  //
+  // 1. `open` only reads, and plans the writes. A `Patch` is some bytes, with the file and offset at which they belong.
+  // 2. `begin` writes again what may not be synced, overwrites bad blocks in unused files, and appends a checkpoint.
+  // 3. Once that checkpoint is durable, `onFlushSynced` overwrites the bad blocks in the segments in use.
 
   /** Whether the last segment's head and its copy must be written again. */
   private mustRewriteHead = false
@@ -144,7 +145,7 @@ export class Journal<Durable> {
 
   /** Whether the last record is a mark. */
   private endsWithMark = false
-  /** Whether the journal is waiting for the next segment. */
+  /** Whether a roll has begun and not finished. No flush is written meanwhile. */
   rolling = false
   /** Records are appended to the last flush in the queue, and the first one is written. */
   private readonly queue: Flush[] = []
@@ -238,8 +239,11 @@ export class Journal<Durable> {
     this.planRewrites(files, found, last)
     this.segments.restore(found.segments, files, found.fileBytes)
 
-    // The last segment cannot be continued in two cases. One is that the journal's end is lost. The other is that the
-    // file was truncated in the middle of a block, so that the head's copy at its end would share a block with records.
+    // The last segment cannot be continued in two cases:
+    //
+    // - The journal once went further than its files do (`lostEnd`).
+    // - The file was truncated in the middle of a block (`headAlignment` bytes), so that the head's copy at its end
+    //   would share a block with records.
     const isMisaligned = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
     if (found.lostEnd !== undefined || isMisaligned) this.abandonLastSegment(files)
     return found
@@ -254,7 +258,8 @@ export class Journal<Durable> {
     )
 
     // Convert the synced position into an offset in the last file. The segment's first record has the position
-    // `last.start`, and lies just after the head, at the offset `last.length`.
+    // `last.start`, and lies just after the head, at the offset `last.length`. For example, with a head of 4,096 bytes
+    // and a start at 50,000, the position 50,300 is at the offset 4,396.
     const syncedOffset = last.length + found.synced - last.start
     this.possiblyUnsynced = readablePatches(file, { from: syncedOffset, to: found.offset })
     // If nothing after the head is known to be synced, the head itself may not be either.
@@ -293,6 +298,8 @@ export class Journal<Durable> {
     if (this.mustRewriteHead) this.writeHeadAgain()
     this.writeUnsyncedAgain()
     this.overwriteUnreadable(this.unreadablePatches.unused)
+
+    // Prepare the next segment's file, so that a roll need not wait for it.
     this.segments.maintain()
 
     this.append(this.dependencies.checkpoint().record)

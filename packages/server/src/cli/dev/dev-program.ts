@@ -9,9 +9,10 @@ import { sharedSettings, startSettings } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { memberSettingsHook, type Environment } from '../settings-hooks.ts'
 
-// Declares `synod cluster dev`. Its code is imported only when it runs, and reports its exit code to `done`. `fallback`
-// is a flag's default value, and `environment: false` means that no environment variable sets the flag. `exitOverride`
-// makes commander throw instead of ending the process.
+// Declares `synod cluster dev`. Its code is imported only when it runs, and reports its exit code to `done`.
+//
+// In the description of a flag, `fallback` is the default value, and `environment: false` means that no environment
+// variable sets the flag. commander's `exitOverride` makes it throw instead of ending the process.
 
 export function addDevCluster(program: Command, environment: Environment, done: Done): void {
   const cluster = program
@@ -36,6 +37,7 @@ export function addDevCluster(program: Command, environment: Environment, done: 
       flag: '--base-port',
       argument: 'port',
       fallback: 2379,
+      // Each member takes two ports, so 13 members need 26 from here on. The limit keeps them all below 65,536.
       parse: integerIn(1, 65_500),
       description: 'First port. Clients use this port, +2, +4 and so on. Peers use +1, +3, +5',
     },
@@ -48,6 +50,7 @@ export function addDevCluster(program: Command, environment: Environment, done: 
     },
     // The flags of `synod start` that are passed on to all members alike.
     ...sharedSettings,
+    // etcd's flag for the log's destination is accepted only with the values that mean standard error.
     { flag: '--log-outputs', argument: 'list', choices: ['default', 'stderr'], hidden: true, description: 'etcd flag' },
   ])
 

@@ -3,6 +3,10 @@ import type { Process } from '../os/process.ts'
 import { redirectProperty, replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
 
+// Node.js is patched in two ways here. `replace(owner, name, wrap)` swaps a function for `wrap(original)`, for every
+// caller. `redirectProperty(owner, name, substitute)` affects only simulated processes: reading the property gives them
+// `substitute(callingProcess, realValue)`.
+
 /**
  * Some APIs take a time, and default to the current one: `new Date()` is an example. They read the real clock in native
  * code, where it cannot be redirected. We therefore fill in the missing argument from `Date.now` or `performance.now`,
@@ -60,6 +64,7 @@ function redirectPerformanceEntries(): void {
   ])
 
   rewriteArguments(performance, 'measure', (name: string, startOrOptions?: string | MeasureOptions, end?: string) => {
+    // The call is `measure(name, start, end)` or `measure(name, options)`. Add an end only if it has none.
     const options = typeof startOrOptions === 'object' ? startOrOptions : { start: startOrOptions }
     const hasExplicitEnd = (end ?? options.end) !== undefined
     const hasImpliedEnd = options.start !== undefined && options.duration !== undefined
@@ -76,6 +81,7 @@ function rewriteArguments(owner: object, name: string, rewrite: (...args: never[
     name,
     (original) =>
       function (this: unknown, ...args: never[]) {
+        // `running` holds the simulated process whose code is running, if there is one.
         const isSimulated = running.getStore() !== undefined
         return original.apply(this, isSimulated ? rewrite(...args) : args)
       },

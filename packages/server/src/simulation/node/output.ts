@@ -12,22 +12,25 @@ import { redirectMethod } from './redirect.ts'
 //   The scenario, by any means:             really printed, and not in the timeline
 //   Another process, through `console`:     in the timeline, and also really printed, for debugging
 //   Another process, to stdout or stderr:   only in the timeline, or a logger would print every line of every run
+//
+// `redirectMethod` replaces a method only for calls from a simulated process. The replacement gets that process, here
+// named `caller`, and the `original` method. Plain `process` is always Node.js's global.
 
 type Data = string | Uint8Array
 
 /** Redirects `console`, `process.stdout` and `process.stderr` for calls from a simulated process. */
 export function redirectOutput(): void {
   for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'dir', 'table']) {
-    redirectMethod(console, name, ({ process, original }, ...values) => {
-      if (process.host.name !== scenarioHost) addToTimeline(process, format(...values))
+    redirectMethod(console, name, ({ process: caller, original }, ...values) => {
+      if (caller.host.name !== scenarioHost) addToTimeline(caller, format(...values))
       // A test runner's console uses real timers and messages, so it must run outside the simulation.
       outside(() => original(...values))
     })
   }
 
   for (const stream of [process.stdout, process.stderr]) {
-    redirectMethod(stream, 'write', ({ process }, data: Data, ...rest) => {
-      routeOutput(process, stream, data)
+    redirectMethod(stream, 'write', ({ process: caller }, data: Data, ...rest) => {
+      routeOutput(caller, stream, data)
       // The callback is always the last argument. True tells the writer that it need not wait for `drain`.
       callBack(rest.at(-1))
       return true
@@ -43,14 +46,14 @@ export function redirectOutputDescriptors(): void {
   ])
 
   for (const name of ['write', 'writeSync', 'writeFileSync']) {
-    redirectMethod(fs, name, ({ process, original }, fd: unknown, data: Data, ...rest: unknown[]) => {
+    redirectMethod(fs, name, ({ process: caller, original }, fd: unknown, data: Data, ...rest: unknown[]) => {
       const stream = streams.get(fd)
       if (stream === undefined) return original(fd, data, ...rest)
 
       // For a buffer, the optional numeric arguments select the part to write.
       const [offset, length] = rest.filter((value) => typeof value === 'number')
       const part = typeof data === 'string' ? data : data.subarray(offset).subarray(0, length)
-      routeOutput(process, stream, part)
+      routeOutput(caller, stream, part)
 
       // `write` reports the count to its callback, and `writeSync` returns it.
       const bytesWritten = Buffer.byteLength(part)
@@ -74,9 +77,9 @@ function callBack(callback: unknown, ...results: unknown[]): void {
   if (typeof callback === 'function') process.nextTick(callback, null, ...results)
 }
 
-function routeOutput(process: Process, stream: NodeJS.WriteStream, data: Data): void {
-  if (process.host.name === scenarioHost) outside(() => stream.write(data))
-  else for (const line of Buffer.from(data).toString().split('\n')) addToTimeline(process, line)
+function routeOutput(caller: Process, stream: NodeJS.WriteStream, data: Data): void {
+  if (caller.host.name === scenarioHost) outside(() => stream.write(data))
+  else for (const line of Buffer.from(data).toString().split('\n')) addToTimeline(caller, line)
 }
 
 /**
@@ -87,9 +90,9 @@ function routeOutput(process: Process, stream: NodeJS.WriteStream, data: Data): 
  */
 const redundantFields = /"(?:time|pid|hostname)":(?:\d+|"[^"]*"),(?<=^\{[^{]*)/g
 
-function addToTimeline(process: Process, line: string): void {
+function addToTimeline(caller: Process, line: string): void {
   if (line === '') return
 
   const text = (): string => stripVTControlCharacters(line).replaceAll(redundantFields, '')
-  machineOf(process).site.timeline.note(process.host.name, text, 'output')
+  machineOf(caller).site.timeline.note(caller.host.name, text, 'output')
 }

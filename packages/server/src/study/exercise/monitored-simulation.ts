@@ -24,7 +24,7 @@ export interface FailedRun {
   readonly violation: Violation
   /** The explanation for the student. It comes from the monitor, or is derived from the violation. */
   readonly finding: Finding
-  /** Knows which call of the student's code loops forever, if any. A replay needs that to get past the call. */
+  /** Knows which call of the student's code loops forever, if any. In a replay, it throws in place of that call. */
   readonly watchdog: Watchdog
 }
 
@@ -40,6 +40,8 @@ export function monitoredSubject<State, Message extends Typed>(
   const { crashes, postponed } = attempt.stage.random
   const monitor = new Monitor(attempt, watchdog, postponed)
 
+  // `pace` is the time scale of the faults. `decidesOnce` says that the protocol decides one value, and not a log. The
+  // clients call the solution's method `propose`, with values from `drawValue`.
   const subject = describeProtocol({
     name: `${name}-exercise`,
     make: (env: Environment, nodes: readonly NodeId[]) => monitor.make(env, nodes),
@@ -47,8 +49,8 @@ export function monitoredSubject<State, Message extends Typed>(
     decidesOnce,
     inputs: { propose: drawValue },
     faults: crashes ? [...networkFaults, ...crashFaults] : networkFaults,
-    // The monitor does the real checking. These two invariants only make the simulator stop the run, which it does as
-    // soon as the function that `watch` creates returns a message.
+    // The monitor does the real checking. These two invariants only make the simulator stop the run, once the monitor
+    // has found a mistake or the run is void. `watch` creates a check, which stops the run by returning a message.
     invariants: [
       { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
       { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
@@ -62,6 +64,7 @@ export async function runPlan<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   plan: Plan,
 ): Promise<FailedRun | undefined> {
+  // `watched` stops a run that takes too long, and repeats it to find the endless loop. So this may run several times.
   return watched((watchdog) => {
     const { subject, monitor } = monitoredSubject(attempt, watchdog)
     const { violation, trace } = simulate(subject, plan)

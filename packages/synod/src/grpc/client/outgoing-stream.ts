@@ -36,6 +36,7 @@ export interface ClientStreamHandler {
 
 /** What a stream needs from its connection. */
 export interface OutgoingStreamOwner {
+  /** Writes the streams' messages to the connection, as far as flow control allows. */
   readonly sender: Sender
   /** Schedules a flush after a write. */
   scheduleFlush(): void
@@ -64,12 +65,11 @@ const noTrailers: ReadonlyMap<string, string> = new Map()
  * The stream may have to wait until the connection can open it and calls `begin`. The caller's messages are queued
  * until then. After that, each direction closes separately:
  *
- * - Sending: the caller calls `end`, which sets `isSendingClosed`. When the last frame is written, `isSent` is set.
- * - Receiving: the connection calls `conclude` with the server's status, which waits until all earlier messages are
- *   delivered, or `fail`, which does not. Both lead to `notifyEnded`, which ends the whole call and tells the handler.
+ * - Sending closes when the caller calls `end`. Queued messages are still written, and then `isSent` is set.
+ * - Receiving closes when the connection calls `conclude` with the server's status, or `fail`. Both lead to
+ *   `notifyEnded`, which ends the whole call and tells the handler.
  *
- * The base classes provide the queue (`enqueue` adds to it, and `queued` is undefined while it is empty), and split the
- * received bytes into messages. They call the methods that are marked `override`.
+ * The base classes provide the queue: `enqueue` adds to it, and `queued` is undefined while it is empty.
  */
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
@@ -117,6 +117,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   send(message: Uint8Array): boolean {
     if (this.hasCallEnded || this.isSendingClosed) return false
 
+    // Before the stream is open, queue a copy of the message with gRPC's length prefix (`framed`).
     if (this.id === notOpenedId) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
     this.owner.scheduleFlush()
@@ -129,8 +130,8 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     if (this.hasCallEnded || this.isSendingClosed) return
 
     this.isSendingClosed = true
-    // If messages are still queued, `lastFlags` makes the last of their frames end the stream. Otherwise an extra frame
-    // is needed, which `begin` writes if the stream is not open yet.
+    // Some frame must carry the flag END_STREAM. If messages are queued, that is the frame that empties the queue,
+    // which gets `lastFlags`. Otherwise an empty frame is written: now if the stream is open, or else by `begin`.
     this.lastFlags = Flag.endStream
     if (this.id !== notOpenedId && this.queued === undefined) this.writeEnd()
   }
@@ -169,7 +170,8 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.outcome = outcome
     this.trailers = trailers
     this.remoteClosed = true
-    // `arrive` delivers the pending messages, and then calls `onEnd`. There are no new bytes to pass to it.
+    // The inherited `arrive` takes received bytes, of which there are none here. It delivers the pending messages, and
+    // then sees `remoteClosed` (the server has finished sending) and calls `onEnd`.
     this.arrive(Buffer.alloc(0), 0, 0)
   }
 
@@ -193,6 +195,9 @@ export class OutgoingStream extends MessageStream implements ClientStream {
       this.owner.handlerFailed(error)
     }
   }
+
+  // The base class splits the received bytes into messages, and calls the next four methods: for each message, after
+  // the last one, for a message that must be rejected, and when `resume` has delivered bytes that were held back.
 
   protected override onMessage(message: Uint8Array): void {
     this.callHandler(() => this.handler.message(message))

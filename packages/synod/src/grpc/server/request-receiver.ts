@@ -60,17 +60,20 @@ export class RequestReceiver {
     const { connection, calls } = this
     const { streams, sender, lastReceivedAt } = connection
     const { route, refusal } = head
+
+    // There are two limits. An overloaded server refuses the call from its headers alone, before any object is created.
     if (calls.refuseIfOverloaded(streamId, head, endStream)) return
 
-    // A call is not admitted if too many are open already.
+    // Otherwise the call is counted, but it is not admitted if the open calls take too much memory.
     const isAdmitted = calls.admit(head)
     if (isAdmitted && route?.stream !== undefined) {
       const { messageBytesMax } = this.shared.limits
       const stream = new StreamCall(streamId, sender.initialStreamWindow, messageBytesMax, head, lastReceivedAt, calls)
+      // `remoteClosed` says that the client has sent its last frame.
       stream.remoteClosed = endStream
       streams.set(streamId, stream)
       stream.open(route)
-      // No bytes: this only tells the handler that the client has finished sending.
+      // `arrive` passes received bytes to the stream. With no bytes, it only makes the stream notice `remoteClosed`.
       if (endStream) stream.arrive(noBytes, 0, 0)
       return
     }
@@ -91,6 +94,7 @@ export class RequestReceiver {
       if (refusal.httpStatus === 200) call.fail(refusal.code, refusal.message)
     }
 
+    // A call that was failed above already has its response (`isAnswered`), and needs nothing more.
     if (endStream && !call.isAnswered) this.finishRequest(call)
   }
 
@@ -115,7 +119,7 @@ export class RequestReceiver {
       return
     }
 
-    // This counts discarded bytes too, unlike `bodyLength`, so that it can be compared with `content-length`.
+    // `dataLength` counts all bytes, to compare them with `content-length`. `bodyLength` counts only the buffered ones.
     call.dataLength += to - from
 
     if (call.head.route !== undefined) {
@@ -129,7 +133,8 @@ export class RequestReceiver {
   }
 
   private receiveUnaryData(call: Call, bytes: Buffer, from: number, to: number, endStream: boolean): void {
-    // A request that arrives in a single frame is handled in place, without a copy.
+    // A request that arrives in a single frame is handled in place, without a copy. `body` has the bytes of any earlier
+    // frames. A gRPC message begins with a prefix of five bytes: a flag for compression, and the message's length.
     const isOnlyFrame = endStream && call.body === undefined
     if (isOnlyFrame && to - from >= messagePrefixLength) {
       this.acceptMessage(call, bytes, from, to)
@@ -170,6 +175,7 @@ export class RequestReceiver {
 
     // `paceRequest` needs the body's final length, to reserve memory. Without `content-length`, that must be guessed:
     // the body counts as empty until it has used half of its flow control window, and then as the largest allowed.
+    // `arrived` is how much of that window the client has used.
     const hasUsedHalfOfWindow = call.arrived >= call.receiveWindow / 2
     const expectedLength = call.head.contentLength ?? (hasUsedHalfOfWindow ? bodyBytesMax : 0)
     this.pressure.paceRequest(call, Math.min(expectedLength, bodyBytesMax))
@@ -210,7 +216,7 @@ export class RequestReceiver {
       return
     }
 
-    // The prefix is one byte that says whether the message is compressed, and four bytes with the message's length.
+    // The message's length is in the prefix, after the one byte of the compression flag.
     const start = from + messagePrefixLength
     const announcedLength = messagePrefixLength + bytes.readUInt32BE(from + 1)
     if (!this.checkPrefix(call, announcedLength, to - from, bytes[from])) return

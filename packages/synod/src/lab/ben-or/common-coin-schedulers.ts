@@ -80,8 +80,11 @@ function enterRound(world: BenOrWorld, round: number, value: Bit): void {
     return
   }
 
-  // p3 needs two proposals of the previous round. Those of p1 and p2 are both '?', and make it take that round's coin,
-  // which is the value that p1 now reports. Its own proposal in place of p2's makes it adopt the opposite.
+  // p3 still needs two proposals of the previous round, and the adversary can give it either value:
+  //
+  // - The proposals of p1 and p2 are both '?', so they make p3 take that round's coin. p1 has done the same, so its
+  //   current report shows what that coin was.
+  // - The proposals of p1 and of p3 itself make p3 adopt what it has proposed, which is the opposite of that coin.
   const previousRound = round - 1
   const needsCoin = voteOf(world, p1, 'report', round) === value
   deliverInFlight(world, 'proposal', previousRound, p1, p3)
@@ -93,6 +96,7 @@ function enterRound(world: BenOrWorld, round: number, value: Bit): void {
 
 /** Returns what a participant reports in the round after `round`, or undefined if it has not got that far. */
 function nextValueOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
+  // `said` lists the participant's own votes, with round 1 at index 0. So the index `round` has the next round's.
   const report = world.node(id).state.said[round]?.report
   // A report is always a bit, although its type also allows '?'.
   return report === '?' ? undefined : report
@@ -133,6 +137,7 @@ export function roundsWithConfirmation(n: number, f: number, seed: number): numb
   for (let round = 1; ; round++) {
     for (const { exchange, favoredCount } of schedule) {
       const votes = world.ids.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
+      // The leading value is the bit with more votes. For example, 1, 0, 1, 1, 0 is sorted to 0, 0, 1, 1, 1.
       const sorted = leadingValueLast(votes)
       for (const [i, to] of world.ids.entries()) {
         // Each participant sees n − f votes. A favored one misses the first f, and any other misses the last f.

@@ -53,17 +53,18 @@ class Run {
   private blockAfter(parent: number): TurnBlock {
     const { producers, oneStage, confirmsAgain } = this.bounds
     const turn = this.blocks.length
-    const before = this.at(parent).agreement
+    const parentAgreement = this.at(parent).agreement
     const producer = producerAt(turn, this.bounds)
 
-    // A producer confirms only heights above those of its earlier blocks on all branches. With the flaw
-    // `confirmsAgain`, it considers only this branch.
-    const highestOnBranch = before.last[producer]?.height ?? 0
+    // A producer confirms only heights above those of its earlier blocks, on any branch. If it has made a block at
+    // height 4, it confirms from 5 on, so that it never supports two branches at one height. With the flaw
+    // `confirmsAgain`, it considers only its `last` block on this branch.
+    const highestOnBranch = parentAgreement.last[producer]?.height ?? 0
     const ownHeights = this.earlierBlocksOfProducer(turn).map((earlier) => this.at(earlier).agreement.height)
     const highestAnywhere = Math.max(...ownHeights)
     const confirmsFrom = confirmableFrom(confirmsAgain === true ? highestOnBranch : highestAnywhere)
     const agreement = present(
-      agreementAfter(before, { producer, confirmsFrom }, names.slice(0, producers)),
+      agreementAfter(parentAgreement, { producer, confirmsFrom }, names.slice(0, producers)),
       'an honest producer makes valid blocks',
     )
 
@@ -98,9 +99,12 @@ class Run {
   }
 
   /**
-   * Returns the blocks on which the next turn's producer may build. Messages can be delayed for any time, so it may
-   * have seen nothing since its own last block, and build on that. Or it may have seen any better branch. It switches
-   * to such a branch only if the branch contains the block that the producer already regards as irreversible.
+   * Returns the blocks on which the next turn's producer may build. Messages can be delayed for any time, so there are
+   * two cases:
+   *
+   * - It has seen nothing since its own last block, and builds on that.
+   * - It has seen a better branch (by `compareBranches`, the protocol's rule for switching). It builds on that only if
+   *   the branch contains the block that the producer already regards as irreversible.
    */
   possibleParents(): number[] {
     const nextTurn = this.blocks.length
@@ -118,6 +122,9 @@ class Run {
 /**
  * Builds the model, which tries every order in which honest producers can receive each other's blocks. No producer
  * misses a turn. The list of parents is the state's field `shared`, and the other fields are unused.
+ *
+ * `actions` calls `take` with the description and the result of each possible step. An `always` property must hold in
+ * every state, and a `sometimes` property in at least one.
  */
 export function rotationModel(bounds: RotationBounds): Model<null, readonly number[], never> {
   return {

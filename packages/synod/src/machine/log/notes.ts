@@ -1,16 +1,23 @@
 import type { Index } from '../../core/index.ts'
 import type { ExtraSums } from '../digests/extra-sums.ts'
 
-// The log operations that are _notes_: messages from one member, the _origin_, to the others. Two of them concern
-// _digests_, which are the checksums of their states that members compare to detect divergence.
+// A _note_ is a message from one member, its _origin_, to all the others. It travels through the log, like a command.
+//
+// Two kinds of note concern _digests_. A digest has the checksums of one member's state after some log entry. Members
+// compare their digests to detect divergence.
 
 /** A message to the origin's peers. They read it as soon as its entry is decided, even if they have not applied it. */
 export type Note = VotesNote | ContentNote | CompareNote | ClockNote
 
-/** Asks the voters for their wall clocks or, with `time`, responds to the request with this `id`. */
+/**
+ * Asks the voters for their wall clocks, or responds to such a request. A member needs those clocks because it gives
+ * its commands only times that a majority has reached.
+ */
 export interface ClockNote {
   readonly type: 'clock'
+  /** Identifies a request. Its responses repeat the number. */
   readonly id: number
+  /** Undefined in a request. In a response, the voter's wall clock in milliseconds. */
   readonly time: number | undefined
 }
 
@@ -33,7 +40,7 @@ export interface CompareNote {
  */
 export interface VotesNote {
   readonly type: 'votes'
-  /** The number of voters that the origin knew. */
+  /** The number of voters when the origin voted, so that a later membership change cannot alter the result. */
   readonly voters: number
   readonly rejected: readonly number[]
   readonly applied: readonly number[]
@@ -47,9 +54,12 @@ export interface ContentNote {
   readonly type: 'content'
   /** The log index at which the digest was taken. Together with `sum`, it identifies the digest. */
   readonly index: Index
-  /** The digest's main checksum. */
+  /** The digest's main checksum, which is that of the state's snapshot. */
   readonly sum: number
-  /** A checksum that does not depend on the snapshot's format. It is null if the state has none. */
+  /**
+   * With some storages, such as SQLite, equal states can have different snapshots. This second checksum covers only
+   * the content. It is null if the state has none.
+   */
   readonly content: number | null
   /** Checksums of the parts of the state that `sum` omits. */
   readonly extra?: ExtraSums | undefined

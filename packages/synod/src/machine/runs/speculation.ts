@@ -40,7 +40,10 @@ export interface SpeculationParts {
   readonly state: MachineState
   /** The leader's clock. */
   readonly time: number
-  /** The flags that the storage obeys while it runs a new command, such as how strictly it checks the command. */
+  /**
+   * The flags that the storage obeys while it runs a new command, such as how strictly it checks the command. They are
+   * not the same as `state.rules`, which says which features the cluster's upgrades have turned on.
+   */
   readonly rules: CommandRules
   /** Returns a stamp that no other run has. */
   readonly nextStamp: () => number
@@ -59,6 +62,7 @@ const nothingRequested: Requested = { timers: [], events: [] }
  */
 export class Speculation {
   private readonly parts: SpeculationParts
+  /** The part of the storage that can `record` the writes of a command, and `replay` recorded writes. */
   private readonly recorder: WriteRecorder
   /** The stamp of the speculative state. */
   private stamp: number
@@ -71,6 +75,7 @@ export class Speculation {
     this.parts = parts
     this.recorder = present(state.recorder, 'the storage can record its writes')
     this.stamp = state.stamp
+    // `state.clock` is the time of the applied state.
     this.now = Math.max(state.clock, Math.min(time, clockMax))
   }
 
@@ -90,6 +95,7 @@ export class Speculation {
       // The stamp and the time seed the random numbers, so the replay draws the same ones on every member.
       this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })
     } catch (error) {
+      // A local failure, such as a full disk, says nothing about the run. It must stop this member.
       if (error instanceof StorageFailure) throw error
 
       // The run will fail in the same way when it is applied, and its caller gets the error then.
@@ -97,6 +103,7 @@ export class Speculation {
       return false
     }
 
+    // `commit` keeps the writes only for the rest of the speculation.
     state.storage.commit()
     this.stamp = run.stamp
     this.now = Math.max(this.now, run.time)
@@ -115,16 +122,16 @@ export class Speculation {
 
   /** Runs a timer's command, and returns the run to propose. If `failure` is given, the run only reports that error. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
-    // `system` holds the timers. The cluster's rules say which features all members support.
+    // `system` holds the stored timers.
     const { system, rules: clusterRules } = this.parts.state
-    const { name, time, value } = timer
+    const { name, time, value: encodedCommand } = timer
 
     // A timer fires once, so the run cancels it. That request comes first, so that the command can set it again.
     const requests = new Requests(system, clusterRules)
     requests.cancel(name)
 
     const stamp = this.parts.nextStamp()
-    const changes = failure === undefined ? this.record(stamp, value, requests) : rejection(failure)
+    const changes = failure === undefined ? this.record(stamp, encodedCommand, requests) : rejection(failure)
 
     // The timer may be set again, with the same name and time, before the run is applied. A hash of its command lets
     // the members tell the two timers apart.
@@ -138,8 +145,8 @@ export class Speculation {
   }
 
   /**
-   * Runs an encoded command. Unless it throws, its writes stay for the rest of the speculation. `requests` has any
-   * requests that precede the command's own.
+   * Runs an encoded command. Unless it throws, its writes stay for the rest of the speculation. `requests` is set only
+   * for a timer's command. It already holds the timer's cancellation, and the command's own requests are added to it.
    */
   private record(stamp: number, text: string, requests: Requests | undefined): Changes {
     const { state, rules: commandFlags, thrown } = this.parts

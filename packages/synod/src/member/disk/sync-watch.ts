@@ -6,7 +6,10 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTim
 
 /** A disk's usual time is that of the slowest of this many syncs, so that one quick sync does not make it look fast. */
 const syncsRemembered = 8
-/** After a long time without any sync, slow syncs are forgotten. That time is this multiple of `syncTimeMax`. */
+/**
+ * Slow syncs are forgotten after this many times `syncTimeMax` without a sync. `syncTimeMax` is the longest sync that
+ * the member's timeouts allow for. With an election timeout of a second, it is 5 seconds, so forgetting takes 30.
+ */
 const forgetFactor = 6
 
 /**
@@ -14,7 +17,7 @@ const forgetFactor = 6
  *
  * To find a slow disk, a timer counts the _steps_ that a sync lasts. A step is a tenth of the election timeout, so a
  * fast sync takes 0 steps. If the whole process is paused, the timer fires only once, and the disk is not blamed for
- * the pause. These results go to `core.syncTimes`.
+ * the pause. These results go to `core.syncTimes`, which compares the members' disks and extends timeouts to match.
  *
  * Flow control needs the time of fast syncs too. For that, `recentTime` is measured with the clock.
  */
@@ -43,6 +46,7 @@ export class SyncWatch {
   /** Called when a sync begins. A repeated call during the same sync has no effect. */
   begin(): void {
     this.syncStartedAt ??= this.core.ports.clock.now()
+    // Unlike `set`, `ensure` leaves a running timer alone.
     this.core.timers.ensure('sync', this.stepDuration)
   }
 
@@ -56,9 +60,11 @@ export class SyncWatch {
   /** Called when the sync has ended. */
   done(): void {
     this.core.timers.clear('sync')
-    // While the disk has only been fast, there is nothing to remember.
+
+    // First the count of steps. While the disk has only been fast, there is nothing to remember.
     if (this.currentSteps > 0 || this.history.length > 0) this.remember()
 
+    // Then the time by the clock.
     if (this.syncStartedAt === undefined) return
 
     const time = this.core.ports.clock.now() - this.syncStartedAt

@@ -49,15 +49,18 @@ export class CommitWatch {
       return
     }
 
-    // The first stalled check always counts. The later ones may be excused.
+    // The first stalled check always counts, and the later ones may be excused. So during a long transfer, `waited`
+    // stays at one interval, until the excused time reaches `transferTimeMax`.
     this.stalledChecks++
     if (this.stalledChecks > 1 && this.isWaitingForTransfer()) this.excusedChecks++
   }
 
   /**
    * Returns a number that grows when an entry is committed, or when a voter gets closer to the first uncommitted entry.
-   * It is the commit index (`decided`) plus the length of each voter's log. Entries after the first uncommitted one are
-   * not counted, because they do not bring the next commit any closer.
+   * It is the commit index (`decided`) plus the last index that each voter is known to have (`reached`). Entries after
+   * the first uncommitted one are not counted, because they do not bring the next commit any closer.
+   *
+   * For example, with a commit index of 10 and voters at 15, 10 and 7, the result is 10 + 11 + 10 + 7.
    */
   private measureProgress(): number {
     const { status } = this.core
@@ -65,7 +68,6 @@ export class CommitWatch {
 
     let progress = decided
     // During a membership change, the `outgoing` voters take part too.
-    // `reached` is the last index that the leader knows a voter to have.
     for (const id of [...membership.voters, ...membership.outgoing]) {
       progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
     }
@@ -81,7 +83,8 @@ export class CommitWatch {
     const { voters, outgoing } = status.membership
     if (this.excusedChecks * this.interval >= transferTimeMax) return false
 
-    // `backlog` is how long the oldest message with entries has been in transit on the link.
+    // `backlog` is how long the oldest message with entries has been in transit on the link. One round trip is normal,
+    // so a link counts as busy only if the message has taken a whole interval longer than that.
     return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)
   }
 }

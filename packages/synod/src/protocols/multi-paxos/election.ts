@@ -52,6 +52,7 @@ export function onElectionTimeout(paxos: MultiPaxosContext): void {
   if (state.role === 'leader') return checkQuorum(paxos)
   if (env.isSyncSlow?.() === true) return awaitDisk(paxos)
 
+  // After `suspectLeader`, the next few timeouts are shortened. This one has used up one of those "early retries".
   if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(paxos)
   becomeFollower(paxos, undefined)
@@ -125,17 +126,17 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // This member is still sending a large promise to a candidate. Another ballot would make it start over.
   if (state.isSendingPromise === true) return
 
-  // The round must be new, the candidate must be able to catch up from this log (without a snapshot), and it must still
-  // be a voter.
+  // The round must be new, and the candidate must still be a voter. It must also be able to catch up from this log,
+  // which lacks the slots up to `compacted`, because a snapshot has replaced them.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // A member supports a round only if it is at most `roundStepMax` above the promise on its disk, and a candidate goes
-  // at most as far beyond the supported round. That lets a member under repair work out from a quorum's rounds how high
-  // its forgotten promise can have been.
+  // Rounds may grow only in steps of `roundStepMax` (100). A member supports a round at most that far above the promise
+  // on its disk, and a candidate goes at most that far beyond the supported round. So a member under repair can ask a
+  // quorum for their rounds, and then knows how high its forgotten promise can have been.
   //
-  // So if this member has promised round 5, and is asked to support round 2,000, it first records a promise for round
-  // 1,999. A recovery election is exempt: its candidate hears from every voter, so a forgotten promise cannot hide a
-  // value from it.
+  // For example, a member that has promised round 5 is asked to support round 2,000. It first records a promise for the
+  // lowest ballot of round 1,999, which belongs to no candidate. A recovery election (`isRecoveryTerm`) needs no such
+  // step: its candidate hears from every voter, so a forgotten promise cannot hide a value from it.
   const isLargeStep = round > state.promised.round + roundStepMax
   if (granted && isLargeStep && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
@@ -178,8 +179,8 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
 
   // A member that refuses may do so because this one is behind, so catch up from it.
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
-  // The response may be to an earlier canvass. It still counts, unless this member has promised that round since, or
-  // would now campaign in a round so much higher that the response does not justify the step.
+  // The response may be to an earlier canvass. It still counts, with two exceptions: this member has promised that
+  // round in the meantime, or its next campaign would be too far above that round.
   if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
 
   state.votes[from] ??= message.granted
@@ -216,6 +217,8 @@ export function campaign(paxos: MultiPaxosContext, { transfer }: Pick<Prepare, '
   state.adopted = {}
   awaitPromises(paxos)
 
+  // Ask each elector for the values that it has accepted, `from` the first undecided slot on. This member skips its own
+  // `prepare`, and sends itself the promise at once.
   for (const id of electorsOf(openElectorates(state, options.alpha))) {
     if (id === env.self) env.send(id, promiseOf(paxos, state.decided + 1))
     else env.send(id, { type: 'prepare', ballot, from: state.decided + 1, transfer })
@@ -229,9 +232,9 @@ export function onPrepare(paxos: MultiPaxosContext, message: Prepare, candidate:
   assert(ballot.id === candidate, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
 
-  // `mayPromiseIn` is false for an ordinary election while this member is under repair, and for a recovery election
-  // unless the operator has allowed one here. The second restriction must not apply to the established leader. If that
-  // leader has won a recovery election, it still needs promises from the members that were added since.
+  // `mayPromiseIn` refuses an ordinary election while this member is under repair. It also refuses a recovery election
+  // unless the operator has allowed one here. The established leader is exempt from that second rule: if it has won a
+  // recovery election, it still needs promises for that ballot from the members that were added since.
   const isFromLeader = state.leader === candidate && isSame(ballot, state.promised) && !isRepairing(paxos)
   if (!isFromLeader && !mayPromiseIn(state, ballot.round)) return
 
@@ -379,7 +382,8 @@ function checkQuorum(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const active: Record<NodeId, boolean> = { [env.self]: true }
 
-  // Note who has responded since the last check, and start a new period.
+  // `progress` is the leader's record of each member, in which `recentActive` says that the member has responded since
+  // the last check. Read those flags, and clear them for the next period.
   for (const [id, progress] of Object.entries(state.progress)) {
     active[id] = id === env.self || progress.recentActive
     progress.wasActive = progress.recentActive

@@ -26,19 +26,15 @@ import { repeatVouchers } from './vouchers.ts'
 // whatever it is missing. If it has decided nothing since the last interval, it also resends its votes. In normal
 // operation nothing is sent twice. The same timer drives the checks on the primary.
 //
-// A "claim" is the last decided sequence number that a peer reports. It comes without proof, and up to f peers may lie,
-// so a number is believed only if f + 1 peers claim at least that much. Two fields keep track of this:
+// A "claim" is the last decided sequence number that a peer reports. It comes without proof, so a number is believed
+// only if f + 1 peers (`weakQuorumOf`) claim at least that much. For example, with f = 1 and claims of 900, 42 and 40,
+// we believe 42. The 900 may be invented, but two peers claim at least 42, and one of them is honest.
 //
 // - `state.claims` collects each peer's claim during the current interval.
-// - `state.claimed` sums up the previous interval. It is the highest number that could be believed then, or infinity if
-//   fewer than f + 1 peers reported.
+// - `state.claimed` is the number that we believed at the end of the previous interval, or infinity if fewer than f + 1
+//   peers reported.
 //
-// For example, with f = 1 and claims of 900, 42 and 40, `claimed` becomes 42. The 900 may be invented, but two peers
-// claim at least 42, and one of them is honest.
-//
-// A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
-//
-// `weakQuorumOf` returns f + 1. `env.sendAhead` sends a message at once, whereas `env.send` first waits for the disk.
+// `env.sendAhead` sends a message at once, whereas `env.send` first waits for the disk.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
 const repeatedVotesMax = 16
@@ -60,6 +56,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   const decided = decidedOf(state)
   const { changing } = state
 
+  // Report to everyone who follows the log, including learners.
   sendStatus(pbft, followersOf(state))
   forwardDelayedRequests(pbft)
   // During a view change, `changing` is our view-change message. Repeat it until the view starts.
@@ -89,6 +86,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   repeatVouchers(pbft)
   repeatReads(pbft)
 
+  // The primary is suspected if it leaves work undone, is too slow, or (with `fastFailover`) sends nothing at all.
   watchPrimary(pbft)
   watchPace(pbft, decided - state.decidedBefore)
   watchSilence(pbft)
@@ -100,6 +98,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   state.claims = {}
   state.answered = []
   state.handedOn = {}
+  // Our large responses in transit and our queued requests count their time in intervals.
   ageResponses(pbft)
   agePipeline(pbft)
   env.setTimer('status', options.statusInterval, options.statusInterval)
@@ -190,7 +189,8 @@ function watchPrimary(pbft: PbftContext): void {
 function nextDutyOfPrimary(pbft: PbftContext): Awaited | undefined {
   const { state } = pbft
 
-  // Execute the oldest request, if that is overdue. Once the configuration has ended, the primary can order no more.
+  // Execute the oldest waiting request, if that is overdue. A "configuration" is a numbered period with one set of
+  // voters. Once its last sequence number is executed, it has ended, and its primary can order no more.
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
   if (oldest !== undefined && isOverdue(pbft, oldest) && !hasConfigurationEnded(state)) {
     const { origin, sequence } = oldest.request.command
@@ -226,8 +226,8 @@ function updateCaughtUp({ state }: PbftContext): void {
   const decided = decidedOf(state)
 
   // Claims are not enough: the replica must also have verified a quorum's signatures for its own state. Each request in
-  // its log came with those. But the log stays empty after a snapshot if the cluster is idle, so a stable checkpoint at
-  // the snapshot counts too.
+  // its log came with those. But the log stays empty after a snapshot if the cluster is idle, so the latest checkpoint
+  // that a quorum has signed (`stable`) counts too, if it covers the snapshot.
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
   state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
 
@@ -249,17 +249,19 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
   if (from === env.self) return
 
   if (isVoter(state, from)) state.claims[from] = message.decided
+  // A status with a later view than ours says that its sender wants a view change.
   noteWantedView(pbft, message, from)
 
   // `answered` lists the peers to which we have already responded in this interval.
   if (state.answered.includes(from)) return
   state.answered.push(from)
 
+  // The peer may lack three things: a snapshot, our stable checkpoint, and the message that started our view.
   const { stable, newView } = state
   offerSnapshot(pbft, message, from)
 
-  // A peer in an earlier configuration knows only the old voters, so it cannot verify our current checkpoint. Send it
-  // the "seal" instead: the stable checkpoint with which its configuration ended.
+  // Each view belongs to one configuration. A peer in an earlier one knows only the old voters, so it cannot verify our
+  // current checkpoint. Send it the "seal" instead: the stable checkpoint with which its configuration ended.
   if (configurationOf(message.view) < state.configuration) {
     const seal = state.seals.find(({ sequence }) => sequence > message.stable)
     if (seal !== undefined) env.send(from, { type: 'stabilized', stable: seal })

@@ -30,19 +30,28 @@ export function isTrustworthy(node: Validator, { epoch, root }: Checkpoint): boo
 
   // The tree has only the decided blocks and their descendants, so none of its blocks conflicts with a decided one.
   if (chain.tree.get(root) !== undefined) return true
-  // An unknown block can only descend from the last decided one if its epoch begins after that block.
+
+  // An unknown block can descend from the last decided one only if the checkpoint's epoch begins after that block. With
+  // four slots per epoch and a last decided block in slot 9, that holds from epoch 3 on, which begins at slot 12.
   return epoch * options.slotsPerEpoch > lastDecided(node).block.slot
 }
 
-/** Makes the checkpoint the finalized one, unless the node has already decided a later block. */
+/**
+ * Sets the finalized checkpoint, which every branch that the node adopts must agree with. `checkpoint` is the stored
+ * one at startup, or one that the operator has named.
+ */
 export function resumeFromCheckpoint(node: Validator, checkpoint: Checkpoint): void {
   const { state, chain, options } = node
-  const { block, height } = lastDecided(node)
+  const { block: decidedBlock, height: decidedHeight } = lastDecided(node)
 
-  // A checkpoint whose block has not arrived is not among the decided ones, so its height counts as infinite.
-  const isOvertaken = (chain.tree.get(checkpoint.root)?.height ?? Infinity) < height
-  // In that case, use the last decided block, as the checkpoint of the first epoch that begins at or after its slot.
-  state.finalized = isOvertaken ? { epoch: Math.ceil(block.slot / options.slotsPerEpoch), root: block.id } : checkpoint
+  // The node may already have decided a later block than the checkpoint's. If the checkpoint's block has not arrived,
+  // it is still ahead, so its height counts as infinite.
+  const isOvertaken = (chain.tree.get(checkpoint.root)?.height ?? Infinity) < decidedHeight
+
+  // The last decided block replaces an overtaken checkpoint, with the first epoch that begins at or after its slot.
+  state.finalized = isOvertaken
+    ? { epoch: Math.ceil(decidedBlock.slot / options.slotsPerEpoch), root: decidedBlock.id }
+    : checkpoint
 
   // `candidates` caches the blocks among which the node chooses its head. It must be rebuilt from the new checkpoint.
   state.candidates = undefined

@@ -6,8 +6,8 @@ import type { RaftContext } from './raft-context.ts'
 // Linearizable reads with the ReadIndex protocol (§6.4 of Ongaro's dissertation on Raft). A leader may serve a read
 // once two things hold:
 //
-// 1. Everything that was committed when the read arrived is applied. `read` notes that index, and the host waits for
-//    it.
+// 1. Everything that was committed when the read arrived is applied. `read` notes that index. It is later passed to
+//    `env.readable`, and the member serves the read once it has applied that far.
 // 2. There was no newer leader when the read arrived. To prove that, the leader sends a numbered _round_ of heartbeats
 //    after the arrival. Responses echo the number, and the read is _confirmed_ once a quorum has responded.
 //
@@ -45,7 +45,8 @@ export function proceedWithReads(raft: RaftContext): void {
   if (!needsRound) return
 
   // Normally one round is in flight at a time, and the reads that arrive meanwhile wait for the next one. With a
-  // distant follower that wait would be too long, so rounds may then overlap. A short round trip counts as 0.
+  // distant follower that wait would be too long, so rounds may then overlap. `longestRoundTrip` is 0 unless some
+  // follower is distant, because the links report a round trip below 4 ms as 0.
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
   if (isRoundInFlight && longestRoundTrip(raft.env, followers(raft)) === 0) return
 
@@ -61,7 +62,8 @@ export function proceedWithReads(raft: RaftContext): void {
 /** Releases the reads whose round a quorum has responded to. */
 function answerConfirmed(raft: RaftContext): void {
   const { state, env } = raft
-  // The latest round that a quorum has responded to. The leader counts as having responded to every round.
+  // Find the latest round that a quorum has responded to. `progress` has each follower's latest, and the leader counts
+  // as having responded to every round. If it is in round 7, and two followers have echoed 6 and 4, the result is 6.
   const confirmed = quorumReached(state, (id) => (id === env.self ? state.round : state.progress[id]?.round))
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))

@@ -11,7 +11,9 @@ interface OldCodeWatchParts {
     LocalMember,
     'self' | 'status' | 'now' | 'alarm' | 'enter' | 'read' | 'electionTimeout' | 'isUnreachable'
   >
+  /** The user's state machine, as this member was started with it. */
   readonly code: MachineCode
+  /** The replicated state. Its `version` is the one that the cluster runs. */
   readonly machine: Pick<MachineState, 'version' | 'awaitsMigration'>
   readonly signals: Signals
 }
@@ -34,9 +36,11 @@ const graceTimeouts = 10
  */
 export class OldCodeWatch {
   private readonly parts: OldCodeWatchParts
+  /** Runs `advance` later: `soon`, `at` a time, or `after` a delay. */
   private readonly alarm: Alarm
   /** Since when there have been peers with the old code. */
   private seenSince: number | undefined
+  /** Whether `confirmAndStop` is waiting for its read. */
   private isConfirming = false
 
   constructor(parts: OldCodeWatchParts) {
@@ -44,6 +48,7 @@ export class OldCodeWatch {
     this.alarm = parts.member.alarm(() => this.advance())
   }
 
+  /** Checks again whenever the membership, the leader or a peer's health changes, or a snapshot replaces the state. */
   start(): void {
     const { statusChanged, healthChanged, replaced } = this.parts.signals
     for (const signal of [statusChanged, healthChanged, replaced]) signal.on(this.alarm.soon)
@@ -56,12 +61,14 @@ export class OldCodeWatch {
     // `awaitsMigration` is the situation described above: this code can only migrate the state, and cannot run it.
     if (!machine.awaitsMigration || leader === undefined) return []
 
+    // Each member announces the versions that its code has. `supportersOf` lists the voters that have a given one.
     const upgraded = new Set(code.versions.flatMap((version) => supportersOf(membership, version)))
     return supportersOf(membership, machine.version).filter(
       (voter) => voter !== member.self && !upgraded.has(voter) && !member.isUnreachable(voter),
     )
   }
 
+  /** Goes on to stop the member once there have been peers with the old code for the whole grace period. */
   private advance(): void {
     const { member } = this.parts
     if (this.isConfirming) return
@@ -79,7 +86,8 @@ export class OldCodeWatch {
   private async confirmAndStop(): Promise<void> {
     const { member, machine, code, signals } = this.parts
 
-    // Check again after a linearizable read, since a member that lags has an outdated membership.
+    // A member that lags has an outdated membership, so list the peers again after a linearizable read has let it catch
+    // up. The read returns that list as its `state`.
     this.isConfirming = true
     const read = await member.read(() => this.peersWithOldCode)
     this.isConfirming = false
@@ -88,7 +96,7 @@ export class OldCodeWatch {
     const confirmedPeers = read.state
     if (confirmedPeers.length === 0) return this.alarm.after(retryMs)
 
-    // The signal `failed` stops the member with this explanation.
+    // The signal `failed` stops the member. It must be emitted during one of the member's events, which `enter` begins.
     const peerNames = confirmedPeers.map(nameIn)
     const message = code.besideOldCode(machine.version, peerNames)
     member.enter(() => signals.failed.emit({ code: 'incompatible', message }))

@@ -101,13 +101,13 @@ export class SimulatedReplicas<
 
   constructor(options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>, seed: number) {
     this.options = options
-    // Make the platform's clock and random functions deterministic inside commands, as `replicate` does.
+    // Make `Temporal.Now` and the random functions of `crypto` deterministic inside commands, as `replicate` does.
     wrapPlatform(nodeModules())
     this.members = options.members ?? ['a', 'b', 'c']
 
     this.world = new World({
       ...slowLinksAndDisks,
-      // Each seed makes some members slower still.
+      // On top of the slow links and disks, each seed makes some members slow to apply commands or to sync.
       bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: bottleneckLimits }),
       seed,
       nodes: this.members,
@@ -154,6 +154,7 @@ export class SimulatedReplicas<
       engine,
       ports,
       code: new MachineCode(checkedMachine),
+      // Small limits make even a short run take snapshots. Quick retries overlap with their first attempts.
       settings: { ...smallMemberOptions, ...quickRetries, ...identity },
       timing: isByzantine ? byzantineTiming : crashFaultTiming,
       // A Byzantine engine signs and hashes its messages.
@@ -204,6 +205,7 @@ export class SimulatedReplicas<
    */
   private hostOf(self: NodeId, ports: Ports): MemberHost {
     const { world, clock } = this
+    // `lives(life)` is true for as long as the incarnation with this number runs.
     const { life } = world.node(self)
     const isAlive = (): boolean => world.node(self).lives(life)
     const seeds = world.draws.for(`seeds of ${self}`)
@@ -237,9 +239,10 @@ export class SimulatedReplicas<
       scheme: 'http',
       counters: () => ({ leaderChanges: 0, journalBytes: 0, journalSyncs: 0, journalSyncSeconds: 0 }),
       stop: async (graceMs) => {
+        // Ask the member to stop. If it crashes meanwhile, it never calls back, so also wait for the replica to close.
         const stopped = new Promise((resolve) => world.act(self, () => replica.member.stopAndSave(graceMs, resolve)))
-        // The member may crash meanwhile.
         await Promise.race([stopped, replica.closed])
+
         // If the process is still alive, end it. Otherwise tell the replica why it has ended.
         if (world.node(self).lives(life)) world.kill(self)
         else replica.halted(world.node(self).halted)
@@ -368,6 +371,7 @@ export class SimulatedReplicas<
     // A read returns only once its replica has caught up with the cluster.
     for (const handle of this.handles.values()) await handle.read()
 
+    // `commands` is the number of commands that a replica has applied or rejected. Wait until it is the same on all.
     const commandCounts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
     while (new Set(commandCounts()).size > 1) await this.sleep(pollEveryMs)
   }
@@ -390,8 +394,8 @@ export class SimulatedReplicas<
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
 
-    // Let lagging members catch up. This uses the clock directly, because `activity` counts the calls of `sleep` to
-    // detect a scenario that polls forever, and these waits are not the scenario's.
+    // Let lagging members catch up. Do not wait with `this.sleep`: `activity` counts its calls to detect a scenario
+    // that polls forever, and these waits are not the scenario's.
     const commandCounts = (): number[] => this.runningReplicas().map(([, { machine }]) => machine.state.commands)
     const until = this.world.now + catchUpMs
     while (this.world.now < until && new Set(commandCounts()).size > 1)

@@ -1,10 +1,11 @@
-// A lens translates a protocol for the playground: `look` turns a member's state into what the picture draws, `read`
-// labels an encoded message, `narrate` describes the change from one look to the next, and `describe` labels a client's
-// operation. This file has the fallbacks for protocols without a lens, such as a user's own. They know nothing about a
-// state or a message, and show it field by field.
+// The fallback lenses, for protocols that have none, such as a user's own. They show a state field by field.
 //
-// In a look, `words` is the member's status text, such as "has decided", and `number` is its term as text. `role` is
-// only a drawing style.
+// A lens translates a protocol for the playground:
+//
+// - `look` turns a member's state into what the picture draws, which is called a look.
+// - `read` labels an encoded message, and `describe` a client's operation.
+// - `narrate` writes sentences about the change from one look to the next. `beginning` is the headline before those.
+// - `write` makes the operation for the Write button, and is undefined if there is none.
 
 import type { SceneNode } from 'synod/internal/explorer'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -28,8 +29,10 @@ export function genericRunLens(title: string, describe: (operation: unknown) => 
       const { state, decided = [] } = node as Partial<ParticipantNode<unknown>>
       return stateLook(state, decided.length > 0 ? 'has decided' : '')
     },
+    // The kind `gives` is drawn as a message that carries data.
     read: () => ({ kind: 'gives', text: '' }),
-    // The only news is a change of the status text.
+    // The only news is a change of the status text (`words`). In a phrase, `[id]` marks a member's name. `tone` is the
+    // sentence's color, and a key event gets a headline.
     narrate: (id, now, before) => {
       if (now.words === (before?.words ?? '')) return []
       return [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isKeyEvent: true }]
@@ -76,6 +79,7 @@ export interface StateLook extends Look {
  */
 function stateLook(state: unknown, status: string): StateLook {
   const fields = fieldTexts(state)
+  // `role` is only a drawing style, and `number` is the term as text. `cells` is the member's row in the unused table.
   const look: Look = { role: 'follows', words: status, number: '', cells: [], firstCell: 0, fields }
   const log = logIn(state)
   if (log === undefined) return look

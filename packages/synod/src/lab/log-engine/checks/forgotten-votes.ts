@@ -14,7 +14,8 @@ import type { Mark, RepairNode, RepairView } from './repair-view.ts'
 //
 // - `reporters`: the peers from which the member has received a report.
 // - `candidates`: the members for which it may vote, which are the voters that it knows.
-// - `latest`: the `Mark` (term and index) by which voters would judge it. In Raft, that is its last entry's.
+// - `latest`: how up to date it would be as a candidate, as a term and an index (a `Mark`). In Raft, these are the term
+//   and index of its last entry.
 // - `latestDecided`: the mark of the newest decision that it knows. A candidate with an earlier mark cannot win.
 
 function isBefore([term, index]: Mark, [otherTerm, otherIndex]: Mark): boolean {
@@ -29,7 +30,7 @@ function laterOf(one: Mark, other: Mark): Mark {
 interface StartOfRepair {
   /** Identifies the process of the member that is asking. It increases at each restart. */
   readonly incarnation: number
-  /** The greatest `RepairView.latest` on any member's disk. Whoever got the forgotten vote had no later mark. */
+  /** The latest mark on any member's disk. The candidate that got the forgotten vote was at most this up to date. */
   readonly latest: Mark
   /** The term on each member's disk. */
   readonly terms: ReadonlyMap<NodeId, Term>
@@ -52,7 +53,9 @@ export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
     precondition: ({ state }) => view.stage(state) === 'asking',
     // Returns the function that checks a node after each event, and describes a violation if it finds one.
     watch: () => {
+      // An entry is added when a member begins asking, and is checked and removed when it stops.
       const starts = new Map<NodeId, StartOfRepair>()
+      // The newest decision that any member has known so far.
       let latestDecided: Mark = [0, 0]
 
       return (node, nodes) => {
@@ -93,11 +96,13 @@ function captureStart<State, Node extends RepairNode<State>>(
 /**
  * Describes a candidate that could still win with the member's forgotten vote, or returns undefined.
  *
- * Such a candidate needs further votes, from what we call "electors". For each elector, the member must have heard from
- * everyone that the elector may vote for, and must have adopted the elector's own term.
+ * For example, c has stopped asking after it has heard only from a. But a may vote for b. If b holds c's forgotten
+ * vote, b can still win with a's vote, so c has overlooked b.
  *
- * For example, c has heard only from a, and a may vote for b. If b holds c's forgotten vote, b can still win with the
- * vote of the elector a. So c has overlooked b.
+ * We call a reporter that can vote, like a, an "elector". For each elector, two things must hold:
+ *
+ * 1. The member has heard from everyone that the elector may vote for.
+ * 2. The member has reached the elector's term.
  */
 function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
@@ -108,16 +113,16 @@ function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   const reporters = view.reporters(state)
 
   for (const elector of electorsAmong(view, reporters, nodes)) {
-    // The forgotten vote is older than the repair. So a candidate matters only if the elector could vote for it when
-    // the repair started, and still can.
+    // Rule 1. The forgotten vote is older than the repair. So a candidate matters only if the elector could vote for it
+    // when the repair started, and still can.
     const candidatesAtStart = start.candidates.get(elector.id) ?? []
     const candidates = view.candidates(elector).filter((other) => other !== id && candidatesAtStart.includes(other))
     const unheard = candidates.find((other) => !reporters.includes(other))
     if (unheard !== undefined)
       return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
 
-    // The forgotten vote may have gone to the elector itself, in the term that the elector had at the start. But if the
-    // elector's disk now has a lower term, it has lost records too, and that candidacy is gone.
+    // Rule 2. The forgotten vote may have gone to the elector itself, in the term that the elector had at the start.
+    // But if the elector's disk now has a lower term, it has lost records too, and that candidacy is gone.
     const term = Math.min(start.terms.get(elector.id) ?? 0, view.term(elector.durable))
     if (view.term(state) < term)
       return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`

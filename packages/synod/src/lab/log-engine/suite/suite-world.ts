@@ -75,10 +75,10 @@ export function newNodeId(world: World, skipped = 0): NodeId {
 
 /**
  * Proposes a command until a member accepts it, and waits until all running members have applied it. If every member
- * accepts commands, each attempt goes to the next member.
+ * accepts commands, the sequence number selects the first one to ask, and each further attempt goes to the next.
  *
- * As on a real member, sequence numbers must increase. `publish`, below, uses up a number too, so a proof that changes
- * the membership must skip some: it may commit 10, request a change, and then commit 20.
+ * As on a real member, sequence numbers must increase. A membership change by consent uses up a number too (see
+ * `publish`), so leave a gap for it: commit 10, request the change, which takes 11, and then commit 20.
  */
 export function commit(world: World, sequence: number): void {
   for (let tries = 0; !world.propose(proposerOf(world, sequence + tries), sequence); tries++) {
@@ -117,6 +117,7 @@ export function requestChange(world: World, type: 'addVoter' | 'addLearner' | 'r
 
   for (let tries = 0; ; tries++) {
     const outcome = world.change(awaitLeader(world), { type, id, contact: '' })
+    // An accepted change has the index of its log entry, and a refused one has a message.
     if ('index' in outcome) return
     assert(tries < 100, `the change was never accepted: ${outcome.message}`)
     world.run(electionTimeout)
@@ -129,6 +130,7 @@ export function requestChange(world: World, type: 'addVoter' | 'addLearner' | 'r
  */
 export function publish(world: World, ids: readonly NodeId[], contact: string): void {
   const lastCommand = world.member(awaitLeader(world)).machine.commands.at(-1)
+  // A command such as "a17" begins with the one letter of its origin.
   const lastSequence = Number(lastCommand?.slice(1) ?? 0)
   const sequence = lastSequence + 1
 

@@ -26,8 +26,8 @@ interface RouterEvents {
 }
 
 /**
- * How useful a member is to a client. Higher is better. An `unready` member reports a problem, and a `leaderless` one
- * knows no leader.
+ * How useful a member is to a client. Higher is better. The rank follows from the `status` that the member has last
+ * reported: its own name (`member`), the `leader` that it knows, and the `problem`, if any, that keeps it from serving.
  */
 const ranks = { none: 0, unready: 1, leaderless: 2, follower: 3, leader: 4 }
 
@@ -70,9 +70,11 @@ export class Router {
   private readonly options: RouterOptions
   private readonly events: RouterEvents
   /**
-   * The members' addresses, from the options and from what members have reported. The `Target` of an address remembers
-   * the link that is `dialing` it, the number of recent `attempts`, and how and when its last link ended (`end`,
-   * `endedAt`). A link counts as `dialing` until it is chosen, so also while it is welcomed.
+   * The members' addresses, from the options and from what members have reported. Each has a `Target`, with:
+   *
+   * - `dialing`: its link in stage 1 or 2, if it has one.
+   * - `attempts`: how often it was dialed since it last served a call, or since the leader changed.
+   * - `end` and `endedAt`: why and when its last link ended.
    */
   private readonly targets = new Map<string, Target>()
   /** Replaced and silent connections, which stay open for their calls in flight. */
@@ -195,7 +197,8 @@ export class Router {
   private reasonToGiveUp(waitedMs: number): Rejected | undefined {
     if (this.cluster.conflict !== undefined) return this.cluster.conflict
 
-    // The `kind` of an address's `end` says how it failed. While one address has not failed, there is still hope.
+    // The `kind` of an address's `end` says how it failed, and is undefined if it has not. The kind `denied` means that
+    // one side does not accept the other, so that trying again is useless.
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
@@ -216,7 +219,7 @@ export class Router {
    * already connected, only the leader's address is of interest.
    */
   private dueTargets(now: number): [address: string, target: Target][] {
-    // The status of the connected member, if that is a follower.
+    // The status of the connected member, if that is a follower. Its `addresses` are by member name.
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
     const leaderAddress = follower?.leader === undefined ? undefined : follower.addresses[follower.leader]
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
@@ -241,9 +244,12 @@ export class Router {
   }
 
   /**
-   * Opens a link. It calls `welcomed` after its handshake, `changed` for each later status or when it accepts more
-   * output, and finally `ended`. Before that, it calls `fellSilent` if calls are in flight and the member sends nothing
-   * for too long, which is at least `silenceMs`.
+   * Opens a link, which reports back through four callbacks:
+   *
+   * - `welcomed`: the handshake is complete.
+   * - `changed`: the member has sent a new status, or the link accepts more output.
+   * - `fellSilent`: calls are in flight, and the member has sent nothing for at least `silenceMs`.
+   * - `ended`: the link is closed. This call is the last.
    */
   private dial(address: string, target: Target): void {
     target.attempts++
