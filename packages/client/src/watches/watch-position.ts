@@ -70,15 +70,15 @@ export class WatchPosition {
    */
   async continuesAt(header: ResponseHeader, isResumed: boolean, signal: AbortSignal | undefined): Promise<boolean> {
     const { timeline } = this
-    // The watch relies on the history up to the revision before `nextRevision`. But a watch may start in the future,
-    // and the client cannot rely on a revision that it has never seen.
-    const reached = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
+    // The watch relies on the history before `nextRevision`, but only as far as the client has seen it. If a watch
+    // starts in the future, at 500, and the client has seen revision 120, the cluster needs to have only 120.
+    const requiredRevision = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
     // That history may be gone if the watch was interrupted, or if this member has not reached the revision.
-    const mayHaveLostHistory = reached > 0 && (isResumed || header.revision < reached)
-    const isFromAnotherCluster = isFromOtherCluster(header, timeline.clusterId)
+    const mayHaveLostHistory = requiredRevision > 0 && (isResumed || header.revision < requiredRevision)
+    const hasClusterIdChanged = isFromOtherCluster(header, timeline.clusterId)
 
     try {
-      if (mayHaveLostHistory || isFromAnotherCluster) await this.verifyHistory(reached, signal)
+      if (mayHaveLostHistory || hasClusterIdChanged) await this.verifyHistory(requiredRevision, signal)
     } catch (error) {
       // The check could not be completed, because of an outage, or because the cluster was replaced between the check's
       // two reads. The second read then asks for a revision that is in the new cluster's future.
@@ -93,14 +93,18 @@ export class WatchPosition {
   }
 
   /**
-   * Checks that the cluster still has the history that the watch has seen up to `reached`. One member may lag, or be
-   * left over from an earlier cluster, so this uses linearizable reads.
+   * Checks that the cluster still has the history that the watch has seen up to `requiredRevision`. One member may lag,
+   * or be left over from an earlier cluster, so this uses linearizable reads.
    */
-  private async verifyHistory(reached: number, signal: AbortSignal | undefined): Promise<void> {
+  private async verifyHistory(requiredRevision: number, signal: AbortSignal | undefined): Promise<void> {
+    // The first read is only for its header. If that reveals a recovery, `read` ends the timeline.
     const { header } = await this.read(rangeOf(this.key, { countOnly: true }), signal)
     this.checkTimeline()
-    if (header.revision < reached)
-      throw new ClusterReplaced(`its revision went back from ${reached} to ${header.revision}`, header.revision)
+    if (header.revision < requiredRevision)
+      throw new ClusterReplaced(
+        `its revision went back from ${requiredRevision} to ${header.revision}`,
+        header.revision,
+      )
 
     // The revision is high enough, but the cluster may have gone back and then passed it again with other writes. If
     // so, the last event will not match. `replace` ends the timeline, which the caller's `checkTimeline` then notices.

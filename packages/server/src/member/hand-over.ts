@@ -39,35 +39,37 @@ export async function handOver(
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
 
-  // The longest that a transfer may take, after which the leader resigns without a successor. It is one election
-  // timeout, plus an allowance for round trips to the other members.
-  const transferMs = member.leadership.resignAfter
-  const roundTripsMs = transferMs - electionTimeout
+  // A leader that finds no successor within `transferMsMax` resigns without one. That limit is one election timeout
+  // plus `transitMs`, the time that distance and slow disks add to a transfer.
+  const transferMsMax = member.leadership.resignAfter
+  const transitMs = transferMsMax - electionTimeout
 
   // While client calls are running, the member cannot stop anyway, so waiting for the transfer costs nothing. Once they
-  // have ended, give up after `transferMs` more.
-  const giveUp = drained.then(async () => sleep(transferMs, undefined, { ref: false }))
+  // have ended, give up after `transferMsMax` more, even if `graceMs` is not used up.
+  const giveUp = drained.then(async () => sleep(transferMsMax, undefined, { ref: false }))
 
-  // The cluster commits nothing during the election. To keep that pause short, first give the clients' connections a
-  // moment to close, but leave nine tenths of the time for the transfer.
+  // Step 1. The cluster commits nothing during the election. To keep that pause short, let the clients' connections
+  // close first, but leave nine tenths of the time for the transfer.
   const drainMsMax = Math.min(heartbeatInterval, graceMs / 10)
   if (needsSuccessor) await finishesWithin(drainMsMax, drained)
 
+  // Step 2. A member that needs no successor takes this step too, because it also answers the operations in flight.
   const remainingMs = Math.max(0, deadline - performance.now())
   await running.handOver(remainingMs, giveUp)
   if (!needsSuccessor) return
 
-  // If this member has stepped down, it should hear from the new leader within `roundTripsMs`. Wait for that, and then
-  // stay connected a little longer.
+  // Step 3. If this member has stepped down, it should hear from the new leader within `transitMs`. Wait for that, and
+  // then stay connected a little longer.
   if (!member.status.leading) {
-    const pollUntil = Math.min(deadline, performance.now() + roundTripsMs)
+    const pollUntil = Math.min(deadline, performance.now() + transitMs)
     while (member.status.leader === undefined && performance.now() < pollUntil) await sleep(pollMs)
     await sleep(stayMs)
   }
 
+  // Step 4.
   const hasSuccessor = member.status.leader !== undefined && !member.status.leading
-  const lackedTime = transferMs > graceMs
+  const wasGraceTooShort = transferMsMax > graceMs
   if (hasSuccessor) log.info('transferred leadership')
-  else if (lackedTime) log.warn('stopping before a successor has taken over: the disks or the network are slow')
+  else if (wasGraceTooShort) log.warn('stopping before a successor has taken over: the disks or the network are slow')
   else log.warn('stopping without a successor: the other members may be down or stopping too')
 }

@@ -41,10 +41,11 @@ export async function openMember(
   // must keep running adds itself to this set. While the set is not empty, syncs run on another thread.
   const needResponsiveness = new Set<object>()
 
-  // The callbacks below fill these in: `assemble` resolves `ownId`, `identify` sets `ignoredForceFlag`, and `onHalt`
-  // sets `hasHalted`.
+  // The member's ID is known only once the runtime calls `assemble` below.
   const ownId = withResolvers<NodeId>()
-  const start = { ignoredForceFlag: false, hasHalted: false }
+  // What the callbacks below find out, for the check of the quorum after the launch. `ignoredForceFlag` says that
+  // `--force-new-cluster` was given, but had already been applied to this directory.
+  const startup = { ignoredForceFlag: false, hasHalted: false }
 
   // Explaining a removal requires the member's ID. Other halts must not wait for it, since it may never become known.
   const explainHalt = async (halt: Halt): Promise<Halt> =>
@@ -62,7 +63,7 @@ export async function openMember(
     tls,
     log,
     onHalt: (halt) => {
-      start.hasHalted = true
+      startup.hasHalted = true
       void explainHalt(halt).then(halted)
     },
     onHeard: (from) => peers.heard(from),
@@ -70,7 +71,7 @@ export async function openMember(
     refuseFirstRelease: () => refuseFirstRelease(machine),
     identify: async (ports) => {
       await checkListenAddresses(config)
-      start.ignoredForceFlag = await forceNewClusterIfAsked(config, log)
+      startup.ignoredForceFlag = await forceNewClusterIfAsked(config, log)
       return identifyMember(config, ports, tls, log)
     },
     keys: (identity) => config.signing && keysOf(config.signing, config, identity),
@@ -89,9 +90,9 @@ export async function openMember(
 
   // `--force-new-cluster` takes effect only once, and is ignored at later starts. But the operator may have meant it,
   // because the peers are gone a second time. So if there is no quorum, fail with advice instead of waiting forever.
-  // A member that halts during the wait reports its own reason instead, through `halted`.
-  const lacksQuorum = start.ignoredForceFlag && !(await awaitQuorum(member, config))
-  if (lacksQuorum && !start.hasHalted) {
+  // Other starts do not wait for a quorum here. A member that halts during the wait reports that through `halted`.
+  const lacksQuorumDespiteFlag = startup.ignoredForceFlag && !(await awaitQuorum(member, config))
+  if (lacksQuorumDespiteFlag && !startup.hasHalted) {
     await running.close()
     throw forcedWithoutQuorum(config.directory)
   }
@@ -106,6 +107,7 @@ export async function openMember(
     needResponsiveness,
     traffic: running.peers,
     meters: metersOf(member, applyMeters, running.disk),
+    // Every call into the member goes through `enter`, which halts the member if the call throws.
     halt: (reason) => running.enter(() => member.halt(reason)),
     // `graceMs` limits the handover of leadership. The caller resolves `drained` when no client is waiting any more.
     close: async (graceMs, drained) => {

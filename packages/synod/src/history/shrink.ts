@@ -32,7 +32,7 @@ function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Oper
   return { ...call, outcome: 'unknown' }
 }
 
-/** Completed calls that cannot be linearized from any of the `starts`. */
+/** `kept` has the completed calls that shrinking could not remove. They are refuted from all `starts`. */
 export interface Shrunk<Operation, Result, State> {
   readonly starts: readonly Start<Operation, Result, State>[]
   readonly kept: readonly Call<Operation, Result>[]
@@ -40,7 +40,8 @@ export interface Shrunk<Operation, Result, State> {
 
 /**
  * Removes calls for as long as the rest stays non-linearizable from every start. A pure call, which changes no state,
- * is simply dropped. Any other call might be what explains a later result, so it is made optional instead.
+ * is simply dropped. Any other call is made optional instead, because it might explain a later result. Dropping
+ * `write 1`, for example, would turn a correct `read 1` into a violation that the history does not have.
  *
  * Returns undefined if the calls are linearizable from some start even before any is removed, or if a limit was reached
  * before that was known.
@@ -56,18 +57,20 @@ export function shrink<Operation, Result, State>(
   let kept = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
   const trials = new Trials(starts, model, meter, prepare)
 
+  // First search with all calls. That confirms the violation, and shows how many steps a trial may need.
   const stepsBefore = meter.steps
   const isRefutedWithAllCalls = unlessLimitReached(() => trials.isRefuted(Infinity))
   if (isRefutedWithAllCalls !== true) return undefined
-  const trialLimit = trialSteps + 3 * (meter.steps - stepsBefore)
+  const trialStepsMax = trialSteps + 3 * (meter.steps - stepsBefore)
 
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
-    const areRemoved = trials.tryToRemove(calls, trialLimit)
+    const areRemoved = trials.tryToRemove(calls, trialStepsMax)
     if (areRemoved) kept = kept.filter((call) => !calls.includes(call))
     return areRemoved
   }
 
-  // After every trial, `kept` is a valid result. Reaching a limit only leaves it longer.
+  // `minimize` returns nothing, but shortens `kept` through `tryWithout`. That list is a valid result after every
+  // trial, so reaching a limit only leaves it longer.
   const candidates = kept.filter((call) => !isSameCall(call, blocked))
   unlessLimitReached(() => minimize(candidates, tryWithout))
   return { starts, kept }

@@ -28,7 +28,8 @@ export function mayPropose(
     case 'command': {
       if (precedesFirstVersion(state, membership)) return false
 
-      // The session must be the proposer's. One without an owner has expired, and the machine handles that.
+      // The session must be the proposer's. A session without an owner has expired. Its commands may pass, because the
+      // machine itself deals with expired sessions.
       const owner = state.sessions.owners.get(operation.session)?.member
       return owner === undefined || owner === proposer
     }
@@ -43,6 +44,7 @@ export function mayPropose(
       // This switches the cluster to a new version of the machine. Each voter advertises the `kind` of state that its
       // code has for that version, and a member with another kind would stop. So the kind must be the majority's.
       if (membership === undefined || !isMajorityKind(membership, operation.version, operation.kind)) return false
+      // In addition, no voter may be known to lack the version, and a majority must have it.
       return maySwitch(membership, operation.version)
     case 'raise':
       // This raises the cluster's level, which says what features of Synod the members may use.
@@ -55,7 +57,7 @@ export function mayPropose(
     case 'retryTimers':
     case 'dropTimers':
     case 'attemptTimers':
-      // PBFT has no effects or timers.
+      // `performed` marks an effect as done, and the others manage timers. PBFT has neither effects nor timers.
       return false
     case 'run':
     case 'repeat':
@@ -71,7 +73,8 @@ export function mayPropose(
     case 'votes':
     case 'content':
     case 'nothing':
-      // Any member may propose these.
+      // Any member may propose these. `inputs` supplies the time and the random seed for the commands of its own entry,
+      // and `nothing` is skipped. The other four are notes, which are messages from the proposer to its peers.
       return true
   }
 }
@@ -80,9 +83,11 @@ export function mayPropose(
  * Whether a new cluster has yet to switch to the first version of the machine. For example, the state starts at version
  * 0, while the members' code has only version 1. A command at this point would halt them all, so it must be skipped.
  *
- * It is not enough that this member's code lacks the state's version, because this member may be the only one with the
- * wrong code. It must then halt at the command, and not skip a command that the others apply. So the command is skipped
- * only if no correct voter is known to support the version.
+ * Two conditions must hold:
+ *
+ * - This member's code cannot run the state's version (`isSupported` is false).
+ * - No correct voter is known to support that version either. Otherwise this member may be the only one with the wrong
+ *   code. It must then halt at the command, and not skip a command that the others apply.
  */
 function precedesFirstVersion(state: MachineState, membership: Membership | undefined): boolean {
   if (state.isSupported || membership === undefined) return false

@@ -50,7 +50,10 @@ type OptionalPart = FaultType | 'errands' | 'bottlenecks'
 
 const nodeNames = 'abcdefghijklmnopqrstuvwxyz'
 
-/** The faults that only Synod's production members can handle. A subject with such nodes sets `runsMembers`. */
+/**
+ * The faults that only Synod's production members can handle: connections that are reset again and again, files that
+ * are truncated, and disks that revert to an older copy. A subject with such nodes sets `runsMembers`.
+ */
 const memberOnlyFaults: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
 
 /**
@@ -77,8 +80,8 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   // 1. The nodes, the length of the run, and the protocol's settings.
   const { nodes, duration, withStrikes, typeProbability } = drawOutline(subject, draws, options)
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
-  // Older subjects turn on fast failover by changing their settings. For all others, this is undefined.
-  const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
+  // Only a subject with the deprecated `withFastFailover` has such settings. They replace `settings` in the plan.
+  const fastFailoverSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
 
   // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data, and the subject
   // says how many of those it can survive.
@@ -89,7 +92,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
 
   const { runsMembers = false } = subject
-  const hasFastFailover = fastSettings !== undefined
+  const hasFastFailover = fastFailoverSettings !== undefined
   const randomFaults = drawnFaults.filter(({ type }) => isApplicable(type, { runsMembers, hasFastFailover }))
 
   // 3. The admin operations, which may add nodes. `randomFaults` still includes the unwanted faults at this point, so
@@ -119,13 +122,14 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     protocol: subject.name,
     seed,
     nodes,
-    settings: fastSettings ?? settings,
+    settings: fastFailoverSettings ?? settings,
     ...drawTimes(draws, nodes, subject.pace),
     operations: byTime([
       ...drawOperations(subject, draws, nodes, duration, options.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
     faults: byTime(faults.filter(({ type }) => isWanted(type) && toleratedTypes.includes(type))),
+    // The field `strikes` is absent in a run without any, and so is `bottlenecks` below.
     ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
     // A deviation is a fault of one single message. Only the shrinking of a failed plan adds any.
@@ -187,13 +191,14 @@ function alignFaultsWithOperations<Simulated extends SimulatedNode, Node>(
   plan: Plan,
   without: Exclusions,
 ): Plan {
-  const timed =
+  const delayedPlan =
     subject.decidesOnce === true ? { ...plan, operations: delayUntilAFault(draws, plan, subject.pace) } : plan
-  if (subject.aimFaults === undefined || without === 'all') return timed
+  if (subject.aimFaults === undefined || without === 'all') return delayedPlan
 
-  const aimedFaults = subject.aimFaults(draws.for('swarm: aimed faults'), timed)
+  // The result of `aimFaults` replaces all of the plan's faults.
+  const aimedFaults = subject.aimFaults(draws.for('swarm: aimed faults'), delayedPlan)
   const wanted = aimedFaults.filter(({ type, at }) => !without.includes(type) && at < plan.duration)
-  return { ...timed, faults: byTime(wanted) }
+  return { ...delayedPlan, faults: byTime(wanted) }
 }
 
 /**

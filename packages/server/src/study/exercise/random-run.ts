@@ -7,9 +7,12 @@ import { stormName } from './monitor.ts'
 import { monitoredSubject, runPlan, type FailedRun } from './monitored-simulation.ts'
 import { Watchdog, watched, within } from './watchdog.ts'
 
-// The random checks of `synod exercise`, which run a student's solution in the simulator. The simulator needs a
-// _subject_, which is a protocol in the form that it can run, and a _plan_, which lists the nodes, faults and requests
-// of one run. The plan is drawn from a seed, and determines the run completely.
+// The random checks of `synod exercise`, which run a student's solution in the simulator. An `Attempt` is that solution
+// with its exercise, and the stage of the exercise that is being checked.
+//
+// The simulator needs a _subject_, which is a protocol in the form that it can run, and a _plan_, which lists the
+// nodes, faults and requests of one run. The subject includes a _monitor_, which checks each step against the
+// protocol's rules, and explains a broken rule to the student in a _finding_.
 //
 // The solution may have an endless loop. `watched` runs it under a watchdog, which turns such a loop into an exception.
 // `within` just stops it after a time limit.
@@ -39,19 +42,20 @@ export async function runSeed<State, Message extends Typed>(
   const duration = pacesPerRun * exercise.pace
   const requestsPerSecond = (requestsPerPace * 1000) / exercise.pace
   const drawn = drawPlan(subject, seed, { duration, load: requestsPerSecond })
+  // A stage may remove the faults and requests that only a later stage can handle.
   const plan = stage.random.restrict?.(drawn) ?? drawn
 
-  const original = await runPlan(attempt, plan)
-  if (original === undefined) return undefined
+  const failedRun = await runPlan(attempt, plan)
+  if (failedRun === undefined) return undefined
 
   // Shrinking repeats the run many times. That would take too long if the solution loops or floods the network.
-  const isFlooding = original.finding.name === stormName
-  const isSlow = original.watchdog.hasFoundEndlessLoop || isFlooding
-  if (isSlow) return watched(() => failureOf(attempt, original))
+  const isFlooding = failedRun.finding.name === stormName
+  const isTooSlowToShrink = failedRun.watchdog.hasFoundEndlessLoop || isFlooding
+  if (isTooSlowToShrink) return watched(() => failureOf(attempt, failedRun))
 
-  const smallerPlan = await shrinkPlan(attempt, subject, original)
-  const shrunk = await runPlan(attempt, smallerPlan)
-  return watched(() => failureOf(attempt, shrunk ?? original))
+  const smallerPlan = await shrinkPlan(attempt, subject, failedRun)
+  const smallerFailedRun = await runPlan(attempt, smallerPlan)
+  return watched(() => failureOf(attempt, smallerFailedRun ?? failedRun))
 }
 
 /** Returns the smallest plan with the same violation that is found within the limits. */
@@ -60,7 +64,8 @@ async function shrinkPlan<State, Message extends Typed>(
   subject: Subject,
   { plan, violation, watchdog }: FailedRun,
 ): Promise<Plan> {
-  // Shrinking plays many runs with one subject, so each call of `play` must create a monitor of its own.
+  // A monitor remembers what it has seen, so it serves only one run. Shrinking calls `play` for each of its many runs,
+  // so this subject creates a new monitor each time.
   const reusable: Subject = {
     ...subject,
     // Keep the shrinker from removing too many nodes: a solution need not work below the usual cluster sizes.

@@ -18,6 +18,9 @@ import type { ServerContext } from './server-context.ts'
  * In addition, a large response must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
  * call does that through a _claim_, which also lets the budget see whether the call has stalled, and abort it.
  *
+ * The connection's `sender` counts the queued bytes in `queuedBytes`. Its `unaryResponseBytes` is the part that
+ * belongs to _unary_ calls, which have a single response instead of a stream.
+ *
  * For the metrics, `countLimitHit` counts a delay as 'unsent_answers', and an ended call or connection as
  * 'unread_answers'.
  */
@@ -41,7 +44,7 @@ export class ResponseBacklog {
   /** Whether another request may run now. If not, the client must first read some of its responses. */
   get mayRunRequest(): boolean {
     const { output, sender } = this.connection
-    // Count what was written in this tick, and the unary responses that are still queued.
+    // `tickBytes` is what the connection has written since its last flush.
     return output.tickBytes + sender.unaryResponseBytes < this.shared.limits.unsentBytesMax
   }
 
@@ -73,8 +76,9 @@ export class ResponseBacklog {
   // Queued responses
 
   /**
-   * Creates the claim on the memory budget for a call's response or outgoing messages. The budget aborts it if the
-   * client stops reading.
+   * Creates the claim on the memory budget for a call's response or outgoing messages. The budget reads the two getters
+   * to see whether the client makes progress. It calls `delayed` if the claim has to wait for memory, and `abort` to
+   * take the memory back from a client that has stopped reading.
    */
   claimResponse(call: AnyCall): MemoryClaim {
     return this.account.claim({
@@ -104,7 +108,8 @@ export class ResponseBacklog {
    */
   holdResponse(call: Call, bytes: number): boolean {
     if (call.responseClaim === undefined) return true
-    // The budget already limits a large response. `pacedBy` tells the sender to leave it out of the queued bytes.
+    // Only a large response needs a reservation. The budget then limits it, so `pacedBy` tells the sender to leave it
+    // out of the queued bytes.
     if (needsReservation(bytes)) call.pacedBy = 'budget'
     return call.responseClaim.holdResponse(bytes)
   }

@@ -77,6 +77,7 @@ export function chainSubject<
       // report. Each starts as false: the run has not exercised it yet.
       for (const check of watchedChecks) stage.checks?.set(check, false)
 
+      // Create this run's own subject, and let it play the plan.
       const run = subjectFor(description, options, { plan, stage }, invariants).play(plan, stage)
       // If the run makes no progress, its report says this about each node.
       run.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)
@@ -103,6 +104,8 @@ function subjectFor<
   const { blocksAtPace = 3, clockDifference = 0.01, farOffMax = (nodes) => Math.floor(nodes / 2) } = description
   const pace = blocksAtPace * options.blockInterval
   const signatures = new VirtualSignatures()
+  // The core has progressed once its nodes have the same head, and have got beyond its longest chain at the end of the
+  // faults. By default, only final blocks count for that.
   const hasProgressed = createProgressCheck(description.settledHeight ?? (({ decided }) => decided.length))
 
   return describeProtocol<P, Message, Durable>({
@@ -113,14 +116,16 @@ function subjectFor<
       const genesisTimeMs = options.genesis.time * 1000
       const date = timeOfDay(env.self, { plan, stage }, settings, genesisTimeMs, offset)
 
-      // A blockchain needs more from its environment than other protocols do: signatures, the time of day, and `adopt`,
-      // with which a node reports each change of its chain. `watchedNode` wraps the node, and intercepts those reports
-      // to check them. Nothing else needs them, so `adopt` itself does nothing.
+      // The node's environment is built in three steps:
+      // 1. `overlay` adds what only a blockchain needs: signatures, the time of day, and `adopt`, with which a node
+      //    reports each change of its chain. Only the checks need those reports, so `adopt` itself does nothing.
+      // 2. `watchedNode` wraps the result in those checks.
+      // 3. `watchedNode` calls `createProtocol` with the wrapped environment.
       const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
-      const make = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
+      const createProtocol = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
         description.make(watchedEnv, nodes, options, settings, signatures)
       const envWithAbilities = overlay(env, abilities)
-      return watchedNode(envWithAbilities, make, options.poolMax, stage)
+      return watchedNode(envWithAbilities, createProtocol, options.poolMax, stage)
     },
     codec: description.codec,
     sizes: description.sizes,
@@ -137,6 +142,7 @@ function subjectFor<
         ...(protocolSettings as Readonly<Record<string, Json>>),
       }
     },
+    // `integrity` checks that a node never changes a decision.
     invariants: [integrity, ...invariants, accountsFollowTheRules(options)],
     situations: description.situations,
     ...(description.quorum !== undefined && { quorum: description.quorum }),
@@ -170,6 +176,7 @@ function drawGive(stream: RandomState): Json {
   return { to: choose(stream, 5), amount: 1 + choose(stream, 100), blocksToWait }
 }
 
+/** Draws how many blocks and payments fit in one response to a peer that is catching up. */
 function drawResponseLimits(stream: RandomState): Json {
   return { responseBlocksMax: pick(stream, [1, 2, 5, 100]), responsePaymentsMax: pick(stream, [1, 10, 2000]) }
 }

@@ -26,10 +26,12 @@ export interface ProofOfStakeSettings extends LiarSettings {
   readonly leapSlot?: number
 }
 
+/** Reads the settings that a plan stores as JSON. They are null if the plan has none. */
 export function settingsOf(settings: Json): ProofOfStakeSettings {
   return { proofOfStake: {}, ...(settings as Partial<ProofOfStakeSettings> | null) }
 }
 
+/** Returns the protocol's options for a run. Unless the settings say otherwise, every node starts with 100 coins. */
 export function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStakeOptions {
   const { proofOfStake, stakes } = settingsOf(settings)
   const genesis = {
@@ -72,8 +74,9 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Jso
 }
 
 /**
- * Draws stakes that test the threshold of two thirds. Stakes that are small multiples of one unit often add up to
- * exactly two thirds. In some runs, a stake may also get one extra coin, so that a sum just misses the threshold.
+ * Draws stakes that test the threshold of two thirds. They are small multiples of one unit, so that some of them often
+ * add up to exactly two thirds, as two of [1000, 1000, 1000] do. In some runs, a stake may also get one extra coin. The
+ * first two of [1000, 1000, 1001] just miss the threshold.
  */
 function drawStakes(stream: RandomState, count: number): number[] {
   const unit = pick(stream, [1000, usualStake, 10 ** 14])
@@ -107,6 +110,8 @@ function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
 /**
  * Returns how many nodes, counted from the last, may have clocks that are hours off. Validators believe a time that two
  * thirds of the stake agree on. So those nodes and the Byzantine ones together must hold less than two thirds.
+ *
+ * Of seven equal stakes, for example, four stay below two thirds. If one node is Byzantine, the result is 3.
  */
 export function farOffMax(_nodeCount: number, settings: Json): number {
   const { stakes = [] } = settingsOf(settings)
@@ -118,7 +123,7 @@ export function farOffMax(_nodeCount: number, settings: Json): number {
   return Math.max(0, unreliableMax - liarCount)
 }
 
-/** How many of the first stakes together stay below this share of the total. */
+/** How many stakes, counted from the first, can be added up while the sum stays below this share of `total`. */
 function countBelow(share: number, stakes: readonly number[], total: number): number {
   return stakes.filter((_, i) => sum(stakes.slice(0, i + 1)) / total < share).length
 }

@@ -18,8 +18,8 @@ const preferIncrementsFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
 /**
- * The maximum number of files in one snapshot. There is a limit because startup opens them all. A store that only grows
- * reaches 8 GiB before it has this many, and so needs no whole snapshot until then.
+ * The maximum number of files in one snapshot, which is limited because startup opens them all. A store that only grows
+ * rarely gets there: at one file per `incrementShare` of its size, it adds about 23 files each time that it doubles.
  */
 const filesMax = 256
 /** Peers can fetch only whole snapshots. After a peer has asked, all are whole for this long, in case it asks again. */
@@ -30,7 +30,8 @@ const preferWholeFor: Milliseconds = 30_000
  * incremental one has only the changes since the last saved state, its base, and so needs the base's files too.
  *
  * Snapshots are incremental until their files add up to twice the size of a whole one, and then a whole one replaces
- * them. Over time, each byte that a client writes therefore costs at most two bytes of snapshots.
+ * them. If a store stays at 1 GiB, for example, every 1 GiB of increments is followed by a whole snapshot of 1 GiB. So
+ * each byte that a client writes costs about two bytes of snapshots.
  */
 export class SavedStates {
   /** The state machine's support for incremental snapshots, or undefined if it has none. */
@@ -54,11 +55,12 @@ export class SavedStates {
     const { increments, newest } = this
     if (increments === undefined || newest === undefined || now < this.wholeUntil) return undefined
 
-    // `oldest` is the earliest version since which the machine still knows all changes.
+    // The machine knows all changes only since the version `oldest`, so an earlier state cannot be a base.
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
 
-    const isCompact = newest.bytes <= 2 * increments.wholeBytes
-    return isCompact || now < this.incrementalUntil ? newest : undefined
+    // `wholeBytes` is the size that a whole snapshot would have now.
+    const areFilesSmallEnough = newest.bytes <= 2 * increments.wholeBytes
+    return areFilesSmallEnough || now < this.incrementalUntil ? newest : undefined
   }
 
   /**

@@ -86,6 +86,7 @@ const learnsFromMistakes: Invariant<DetectorNode> = {
       if (!hasTimeouts(before) || !hasTimeouts(after)) return undefined
 
       for (const id of before.suspected) {
+        // The suspicion was a mistake only if it is now withdrawn, and the process has not restarted meanwhile.
         if (after.suspected.includes(id) || !wasAliveAllAlong(id, before, after)) continue
 
         if ((after.timeouts[id] ?? 0) <= (before.timeouts[id] ?? 0))
@@ -130,7 +131,8 @@ function watchChanges(
   return (node) => {
     const previous = last.get(node.id)
     const states = statesOf(node)
-    // Detectors change their states in place, so keep copies.
+    // A detector updates its state object in place, so keep copies. Shallow ones are enough, because it replaces the
+    // values of fields such as `heard` instead of modifying them.
     last.set(node.id, { incarnation: node.incarnation, states: states.map((state) => Object.assign({}, state)) })
     if (previous?.incarnation !== node.incarnation) return undefined
 

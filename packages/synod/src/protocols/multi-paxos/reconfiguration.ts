@@ -67,16 +67,22 @@ function hasRoomToPropose(paxos: MultiPaxosContext, membership: Membership): boo
   return canPropose(paxos, { term: 0, membership })
 }
 
-/** Whether the last change has taken effect, and its old voters are no longer needed. */
+/**
+ * Whether the last change has taken effect, and its old voters are no longer needed. Suppose that α is 10, and that a
+ * change of voters is proposed in slot 100. It is done once all of this has happened:
+ *
+ * 1. The leader has decided slot 100.
+ * 2. A quorum of the new voters has decided the old voters' last slot. Until then, the active membership is not
+ *    `settled`, and is _joint_: it lists both the old and the new voters.
+ * 3. Such a quorum has also decided the no-ops that follow the change. They end at slot 120, which is 2α later (see
+ *    `noOpsThrough`).
+ */
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable: decidedByNewVoters, changedAt: lastProposedChange, activeMembership } = state
   return (
-    // After a change of voters, the active membership is not `settled` until a quorum of the new voters has decided the
-    // old voters' last slot. Meanwhile it lists both the old and the new voters, and is called joint.
     activeMembership.settled &&
     !isJoint(activeMembership.membership) &&
     lastProposedChange <= decided &&
-    // A quorum of the new voters must have decided all the no-ops that follow the change.
     decidedByNewVoters >= noOpsThrough(state, options.alpha)
   )
 }
@@ -93,6 +99,7 @@ function isCaughtUp(paxos: MultiPaxosContext, id: NodeId): boolean {
 
   // How far the leader had decided: a round trip ago if the member is distant, and otherwise at the last heartbeat.
   const decidedEarlier = commitBeforeRoundTrip(paxos, id) ?? state.heartbeatRounds.decided
+  // In any case, the member must have decided this leader's first slot.
   return progress.decided >= Math.max(state.termStart, decidedEarlier)
 }
 

@@ -82,7 +82,10 @@ export class OutcomeGuard implements Guard {
   private stage: Waiting | { readonly type: 'running' | 'stopped' } = { type: 'running' }
   /** Undefined until the member has read its directory. */
   private openedMember: GuardedMember | undefined
-  /** The last index in the log at startup. A previous run, perhaps with other code, may have applied up to there. */
+  /**
+   * The last index in the log at startup. The entries up to it are _inherited_: a previous run, perhaps with other
+   * code, may have applied them. Later entries are _new_.
+   */
   private inheritedThrough: Index = 0
   private appliedIndex: Index = 0
 
@@ -173,7 +176,8 @@ export class OutcomeGuard implements Guard {
 
   /**
    * Runs a command with `attempt`, unless it was rejected before a restart. Returns the error that rejects it, or
-   * undefined if it is applied. It may instead stop the member, or begin to wait for a verdict.
+   * undefined if it is applied. It may instead stop the member, or begin to wait for a verdict. `place` has the index
+   * of the command's log entry, and the version of the machine that runs it.
    *
    * | Recorded outcome | Verdict          | If `attempt` returns | If it throws                      |
    * | ---------------- | ---------------- | -------------------- | --------------------------------- |
@@ -190,7 +194,7 @@ export class OutcomeGuard implements Guard {
 
     const { file } = this
     this.dropForeignOutcomes()
-    // If the member was overruled on this command, it has restarted since then, and is about to follow the verdict.
+    // Clear the mark if the member was overruled on this command: it has restarted, and is about to follow the verdict.
     if (command === file.overruled) file.markOverruled(noCommand)
 
     // The outcome recorded before a restart: 'applied', the error that rejected the command, or undefined if none.
@@ -210,7 +214,8 @@ export class OutcomeGuard implements Guard {
       return errorAfterStop
     }
 
-    // Once a new entry is applied, the current code is the one that the next start must compare itself with.
+    // The file remembers which code has applied the log, for rule 3. It keeps the previous run's code for as long as
+    // inherited entries are replayed, and gets the current code with the first new entry.
     const isNewEntry = place.index > this.inheritedThrough
     if (isNewEntry) file.setCode(this.parts.code)
 
@@ -289,6 +294,7 @@ export class OutcomeGuard implements Guard {
 
     let next = this.unappliedNotes.takeThrough(index)
     while (next !== undefined) {
+      // A note lists the commands that its author has rejected, and those that it has applied.
       for (const command of [...next.note.rejected, ...next.note.applied]) {
         // A vote on a command that does not exist yet is invalid.
         if (command < 1 || command > commands) {
@@ -323,6 +329,7 @@ export class OutcomeGuard implements Guard {
     this.file.markOverruled(command, this.unappliedNotes.newestIndex ?? this.appliedIndex)
     this.file.flush()
 
+    // If one of this member's snapshots already has the wrong outcome, a restart cannot undo it.
     const isSaved = this.snapshots.includes(command)
     this.stop(overruledMessage(command, verdict, isSaved), isSaved)
     return true
@@ -354,7 +361,7 @@ export class OutcomeGuard implements Guard {
 
   /**
    * Returns the verdict on the command that has thrown this error, or `pending` while the members vote. Returns
-   * `unknown` if a snapshot has covered the command: this member may then never see the votes on it.
+   * `unknown` if the file no longer has the command because a snapshot covers it. The member may never see those votes.
    */
   verdictOn(thrown: Thrown): Verdict | 'pending' | 'unknown' {
     const command = this.commandOfError.get(thrown)
@@ -371,6 +378,7 @@ export class OutcomeGuard implements Guard {
 
     const { voters, parts } = this
     const isVoter = voters.includes(parts.self)
+    // `nextNote` calls back for this member's vote on each unvoted command. Undefined means that it casts none.
     return this.unvoted.nextNote(voters.length, (command) =>
       isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined,
     )

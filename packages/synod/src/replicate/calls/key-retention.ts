@@ -20,7 +20,11 @@ interface KeyRetentionParts {
  * `keyRetention` option, and publishes it in the membership. This class keeps the cluster's retention at the longest of
  * those, so that no key is forgotten earlier than some member has promised.
  *
- * Every member proposes the change, and not only the leader, because a PBFT leader may be faulty.
+ * Every member proposes the change, and not only the leader, because a PBFT leader may be faulty. It takes three steps:
+ *
+ * 1. `start` listens to the replica's signals, and sets an alarm if the retention is wrong.
+ * 2. The alarm runs `proposeIfDue`, which waits until an attempt is allowed and the time is known.
+ * 3. `propose` makes one attempt, and sets the alarm again, in case another is needed.
  */
 export class KeyRetention {
   private readonly parts: KeyRetentionParts
@@ -59,6 +63,7 @@ export class KeyRetention {
       this.published = { membership, longest: longestRetention(membership) }
 
     const { longest } = this.published
+    // `keys.retention` is the cluster's current setting, if it has one.
     return longest === keys.retention?.duration ? undefined : longest
   }
 
@@ -82,9 +87,9 @@ export class KeyRetention {
     this.isProposing = true
 
     // Catch up with a linearizable read first. A member that lags may not know that another one has raised its setting.
-    const catchUp = await member.read(() => undefined)
+    const readResult = await member.read(() => undefined)
     const retention = this.retentionToPropose()
-    if (!isError(catchUp) && retention !== undefined) {
+    if (!isError(readResult) && retention !== undefined) {
       // Time has passed during the read. `clock.read` stores the current time in `clock.reading`.
       const hasTime = clock.read()
       if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })

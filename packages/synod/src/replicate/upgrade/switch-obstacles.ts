@@ -48,7 +48,7 @@ export class SwitchObstacles {
     if (machine.version >= version) return undefined
     if (this.failedMigration !== undefined) return this.failedMigration
 
-    // The switch also waits for learners that lack the version, unless they have long been unreachable.
+    // The switch waits for the blockers, and for learners that lack the version and have not long been unreachable.
     const { membership } = member.status
     const members = [...blockersOf(membership, version), ...conditions.awaitedLearners(version)]
       .filter((candidate) => candidate !== member.self)
@@ -57,14 +57,15 @@ export class SwitchObstacles {
 
     // No member blocks the switch. It may still have to wait because the voters have different migrations, because
     // their libraries are different dialects, or because the migration needs an upgrade of Synod itself.
-    const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
-    const reason = conditions.migrationMismatch ?? dialects ?? conditions.whyAwaitsSynodUpgrade(version)
+    // Each of these three is a text if it applies, and otherwise undefined.
+    const dialectMismatch = hasDialects(membership) ? differingLibraries(membership) : undefined
+    const reason = conditions.migrationMismatch ?? dialectMismatch ?? conditions.whyAwaitsSynodUpgrade(version)
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 
   /**
-   * Which members lack the newest version that any member advertises. This also has an answer on a member that still
-   * runs the old code.
+   * Why the cluster does not switch to the newest version that any member advertises, if some members lack it. Unlike
+   * `toOwnVersion`, this also finds the obstacle on a member that still runs the old code.
    */
   get toAdvertisedVersion(): Obstacle | undefined {
     const { membership } = this.parts.member.status
@@ -92,6 +93,7 @@ export class SwitchObstacles {
     return `the cluster cannot start at version ${version}: ${this.whyCannotStartAt(version)}`
   }
 
+  /** Tries the possible reasons in turn, and returns the first that applies. */
   private whyCannotStartAt(version: number): string {
     const membership = this.parts.member.status.committedMembership
 
@@ -121,13 +123,15 @@ export class SwitchObstacles {
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
   logDifferingLibraries(): void {
     const membership = this.parts.member.status.committedMembership
-    const before = this.loggedLibraries
-    const differing = differingLibraries(membership)
-    this.loggedLibraries = differing
-    if (differing === undefined || differing === before) return
+    const lastLogged = this.loggedLibraries
+    const difference = differingLibraries(membership)
+    this.loggedLibraries = difference
+    if (difference === undefined || difference === lastLogged) return
 
-    const also = hasDialects(membership) ? '. Migrations wait until then' : ''
-    this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
+    const migrationNote = hasDialects(membership) ? '. Migrations wait until then' : ''
+    this.parts.log.warn(
+      `the members may compute different results until all are updated: ${difference}${migrationNote}`,
+    )
   }
 }
 

@@ -92,6 +92,7 @@ export class CheckedFile {
 
   /** Reads the sum from the header. After a crash between the two commits, it makes up for the second one. */
   private loadStoredSum(applicationId: number): void {
+    // The number of frames in the WAL, and how many of those a checkpoint has copied.
     const { frames, copied } = this.files.walState()
     const lacksSecondCommit = applicationId === sumIsPrevious
 
@@ -133,11 +134,17 @@ export class CheckedFile {
    * `pages` must still show the database as it was before the last commit.
    */
   private storeSum(before: number): void {
+    // The sum is a signed 32-bit integer, and `| 0` makes it wrap around.
     this.sum = (before + this.followLastCommit()) | 0
     this.db.exec(`BEGIN; ${headerUpdateSql(sumIsCurrent, this.sum)}; COMMIT`)
   }
 
-  /** Returns how much the last commit has changed the sum, and makes the scan in progress follow that commit. */
+  /**
+   * Returns how much the last commit has changed the sum, and corrects the scan in progress for that commit.
+   *
+   * `pages` still shows the state before the commit. So `pages.read` gives a page's old content, and `pages.readFrame`
+   * its new one. `scan.hash` only hashes a page, and does not change the scan.
+   */
   private followLastCommit(): number {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
@@ -156,11 +163,11 @@ export class CheckedFile {
     let totalChange = 0
     for (const page of changed) {
       const frame = frames.get(page)
-      // A page counts only if it is within the file: its new content within the new size, and its old content within
-      // the old size. There can be a frame for a page beyond the end, left by a command that was rolled back.
-      const added = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
-      const replaced = page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0
-      const change = added - replaced
+      // A page beyond the end of the file counts as 0: before the commit if the file has grown, and after it if the
+      // file has shrunk. Such a page may still have a frame, left by a command that was rolled back.
+      const newHash = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
+      const oldHash = page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0
+      const change = newHash - oldHash
 
       // If the scan in progress has passed this page already, its sum must follow the change too.
       scan.adjust(page, change)

@@ -32,6 +32,7 @@ export class PageSource implements SnapshotSource {
     this.sent = new PageSum(files.pageBytes)
 
     this.reader = openDatabase(files.path)
+    // `BEGIN` alone locks nothing. The read transaction starts with the first read, which is that of the page count.
     this.reader.exec('BEGIN')
     this.pageCount = Number(this.reader.prepare('PRAGMA page_count').get()?.['page_count'])
 
@@ -50,6 +51,7 @@ export class PageSource implements SnapshotSource {
    */
   next(isBorrowed = false): Uint8Array | undefined {
     const { files, sent, pageCount } = this
+    // `hasLostWal` says that another program has deleted the write-ahead log, after copying it into the database file.
     if (!this.isOpen || files.hasLostWal)
       throw new Error('the database was closed or replaced while it was being copied')
 
@@ -58,7 +60,8 @@ export class PageSource implements SnapshotSource {
       return undefined
     }
 
-    // The chunk fills the buffer, unless fewer pages than that are left.
+    // `subarray` stops at the end of the buffer, so the chunk has as many of the remaining pages as fit. `pages.read`
+    // fills it, beginning with the first page that has not been sent.
     const chunk = this.buffer.subarray(0, (pageCount - sent.pages) * files.pageBytes)
     sent.append(orFail(() => this.pages.read(sent.pages, chunk)))
     return isBorrowed ? chunk : chunk.slice()

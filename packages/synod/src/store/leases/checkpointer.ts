@@ -28,7 +28,7 @@ type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
  * Only the leader counts leases down. If each new leader gave every lease its full TTL again, a lease would never
  * expire while leaders change often. So the leader records in the log, in checkpoints, how much time has passed.
  *
- * There is one clock for all leases, the lease clock, and a checkpoint advances it. Each lease has a `renewedBy`: the
+ * There is one clock for all leases, the _lease clock_. A checkpoint advances it. Each lease has a `renewedBy`: the
  * latest time on that clock at which it may have been renewed. If the clock is at 100 s and `renewedBy` is 70 s, the
  * lease has been idle for at least 30 s, and the next leader takes those off its TTL.
  *
@@ -60,7 +60,7 @@ export class Checkpointer {
   private readonly term: number
   private readonly localTimeAtTakeover: Milliseconds
   private readonly leaseTimeAtTakeover: Milliseconds
-  /** The reading in the latest checkpoint, which may not be applied yet. */
+  /** The reading in the latest checkpoint that was proposed. That checkpoint may not be applied yet. */
   private reading: Reading
   /** The local time at which that reading was taken. */
   private readAt: Milliseconds
@@ -140,6 +140,7 @@ export class Checkpointer {
 
     if (this.isNextUrgent) return
     this.isNextUrgent = true
+    // `later` waits until the current call stack has unwound. Renewals that arrive before then share the checkpoint.
     this.ports.later(() => this.propose())
   }
 
@@ -160,12 +161,12 @@ export class Checkpointer {
     const { time } = this
     const now = this.ports.now()
     const waited = now - this.readAt
-    const isDueForAll = waited >= Math.min(intervalMaxMs, (now - this.localTimeAtTakeover) / 3)
+    const isDueWhateverTtl = waited >= Math.min(intervalMaxMs, (now - this.localTimeAtTakeover) / 3)
 
     for (const { renewedBy = 0, ttlSeconds } of this.member.store.leases.values()) {
       const isRunningOut = renewedBy < time
       const tenthOfTtlMs = (ttlSeconds * 1000) / 10
-      if (isRunningOut && (isDueForAll || waited >= tenthOfTtlMs)) return true
+      if (isRunningOut && (isDueWhateverTtl || waited >= tenthOfTtlMs)) return true
     }
     return false
   }
@@ -180,24 +181,26 @@ export class Checkpointer {
     const listsWholeQueue = this.renewals.size === 0
     if (listsWholeQueue && this.needsReading(renewed)) this.readClock()
 
-    // Ends this checkpoint, runs the callbacks of the renewals that it has recorded, and starts the next one if needed.
-    const settle = (recorded: readonly (() => void)[]): void =>
+    // The checkpoint is submitted below, and is then either applied or fails. Both cases end here. Only an applied
+    // checkpoint passes the callbacks of its renewals.
+    const endCheckpoint = (renewalCallbacks: readonly (() => void)[]): void =>
       this.ports.later(() => {
         this.isInFlight = false
-        for (const call of recorded) call()
+        for (const call of renewalCallbacks) call()
         if (this.isNextUrgent) this.propose()
       })
     const failed = (): void => {
       // Some of these renewals may have been acknowledged, so the next checkpoint must list them again (rule 2).
       for (const id of renewed) this.enqueue(id)
-      settle([])
+      endCheckpoint([])
     }
 
+    // The end of the new window, which becomes the `renewedBy` of the listed leases.
     const renewableUntil = this.time + renewalWindowMs
     this.member.submit(
       { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
       // `readable` is called only for reads.
-      { applied: () => settle(waiting), readable: ignore, failed },
+      { applied: () => endCheckpoint(waiting), readable: ignore, failed },
     )
   }
 

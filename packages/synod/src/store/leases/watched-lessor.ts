@@ -11,8 +11,10 @@ interface Watched {
   /** If the lease still exists at this time, the leader has failed to expire it. */
   overdueAt: number
   /**
-   * The time from which the lease counts as idle after a view change or a takeover. A renewal sets it `renewalWindowMs`
-   * into the future (see `watch`). If a view change comes before that time, it is moved back to that of the change.
+   * The time from which the lease counts as idle. It matters only when a countdown resumes, as after a view change.
+   *
+   * A renewal at 10 s sets it to 70 s, one `renewalWindowMs` later (see `watch`). A view change at 15 s moves it back
+   * to 15 s, and further view changes leave it there.
    */
   renewedBy: number
 }
@@ -51,6 +53,7 @@ export class WatchedLessor extends Lessor {
 
   /** `graceMs` is the extra time that a lease's holder gets after a view change, to find the new primary. */
   constructor(member: LessorMember, ports: LessorPorts, overdueAfterMs: number, graceMs?: number) {
+    // The base class gets this clock too, so that its countdowns also stop while the cluster makes no progress.
     const clock = new QuorumClock(member, () => ports.now())
     super(member, { ...ports, now: () => clock.now() }, graceMs)
     this.startupProbe = new Probe(member)
@@ -146,6 +149,7 @@ export class WatchedLessor extends Lessor {
     return undefined
   }
 
+  /** Called when the store has applied a grant, which includes every renewal. */
   override granted(lease: Lease): void {
     super.granted(lease)
     this.watch(lease)
@@ -156,6 +160,7 @@ export class WatchedLessor extends Lessor {
     this.watched.delete(lease.id)
   }
 
+  /** Called when a snapshot has replaced the store. The next tick begins to watch the new store's leases. */
   override restored(): void {
     super.restored()
     this.watched.clear()
@@ -188,8 +193,9 @@ export class WatchedLessor extends Lessor {
   }
 
   /**
-   * Called on every member when a TTL request is applied. `question` identifies the request. If no leader will respond,
-   * the member responds from its own record, with `told`. That has an effect only on the member whose client has asked.
+   * Called on every member when a TTL request is applied. `question` is the request's ID. Normally the leader responds
+   * through the log. If no leader can (see `hasFutureClaim`), each member computes the TTL from its own record instead,
+   * and `told` passes that to the waiting client, if the client is connected to this member.
    */
   override asked(id: bigint, question: bigint): void {
     super.asked(id, question)
@@ -202,6 +208,7 @@ export class WatchedLessor extends Lessor {
     this.told(question, Math.max(0, Math.floor(msLeft / 1000)))
   }
 
+  /** Starts the lease's countdown with its full TTL. */
   private watch(lease: Lease): Watched {
     const now = this.clock.now()
     const overdueAt = now + lease.ttlSeconds * 1000 + this.overdueAfterMs

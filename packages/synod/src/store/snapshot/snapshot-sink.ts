@@ -105,7 +105,8 @@ export class StoreSink implements SnapshotSink {
   private read(bytes: Uint8Array): void {
     this.buffer(bytes)
 
-    // `input.at` is the offset of the next part. `summedTo` is the offset up to which `this.sum` covers the bytes.
+    // `input.at` is the offset of the next part. The checksum lags behind it: `this.sum` covers the bytes only up to
+    // `summedTo`, and catches up at an end part and after the loop. `checksum(bytes, sum)` continues an earlier sum.
     const input = new Reader(this.pending)
     let summedTo = 0
     while (input.at < this.pendingLength) {
@@ -115,6 +116,7 @@ export class StoreSink implements SnapshotSink {
       const size = this.completePartSize(input.at)
       if (size === 0) break
 
+      // Keep the reader from going beyond this part.
       input.end = input.at + size
       const isEndPart = this.readPart(input)
       if (isEndPart) {
@@ -246,7 +248,8 @@ export class StoreSink implements SnapshotSink {
     // Check the level only now, so that a damaged header is not mistaken for one from a later release.
     this.adoptLevel(format, level)
 
-    // The revisions after `wholeAfter` are present with all their changes.
+    // The revisions after `wholeAfter` are present with all their changes. If that includes the compacted revision,
+    // `store.hasCompactedRevision` is true from here on.
     store.log.wholeAfter = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     if (store.revision < 1 || store.compacted > store.revision)
       refuse(`revision ${store.revision} with compacted revision ${store.compacted} is not possible`)
@@ -335,8 +338,8 @@ export class StoreSink implements SnapshotSink {
     if (bytes.length === 0 || !this.isValidSuccessor(change, before))
       refuse(`revision ${modRevision}.${position} does not follow from its key's previous revision`)
 
-    // The change replaces the key's lease, which may alter the count of keys whose lease does not exist.
-    // The revision log is stored in pages, and a change's fields are read through its page.
+    // The change replaces the key's lease, which may alter the count of keys whose lease does not exist. The old lease
+    // is read from the page of the revision log that holds the key's current value.
     const leaseBefore = before === 0 ? 0n : store.log.pageOf(before).lease(before)
     if (this.isMissingLease(leaseBefore)) this.keysWithoutLease--
     if (this.isMissingLease(lease)) this.keysWithoutLease++
@@ -353,10 +356,10 @@ export class StoreSink implements SnapshotSink {
       return (before !== 0 || isInCompactedRevision) && lease === 0n && createRevision === 0
     }
 
-    // A compaction keeps only a key's latest put. If a key was put three times and then compacted, the snapshot has
-    // version 3, but not versions 1 and 2. So a put up to the compacted revision may have any version. In a full
-    // snapshot, that can only be the key's first change. In an increment it can be a known key's too: the earlier
-    // snapshot may have had version 1, and version 2 was compacted since.
+    // A compaction keeps only a key's latest put, so a put up to the compacted revision may skip versions. Suppose that
+    // a key was put three times and then compacted:
+    // - A full snapshot has only version 3. The put is the key's first change, so the store has no ID for the key yet.
+    // - An increment may have version 3 after an earlier snapshot with version 1. The key is then known.
     const isUnknownKey = key === 0
     const mayLackPredecessor = modRevision <= this.store.compacted && (isUnknownKey || this.isIncrement)
     if (mayLackPredecessor) return createRevision <= modRevision

@@ -21,7 +21,10 @@ function appendText(entries: readonly string[], prevLogIndex: number): string {
   return `AppendEntries ${entries.length > 1 ? indexes : shortText(entries.join(''))}`
 }
 
-/** Labels a message. `kind` chooses its style, and `fields` is what the student sees when inspecting it. */
+/**
+ * Labels a message. `fields` is what the student sees when inspecting it. `kind` chooses its style: `asks` for an
+ * election, `gives` for data and its acknowledgment, `beat` for a heartbeat, and `other` for housekeeping.
+ */
 export function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'requestVote': {
@@ -31,7 +34,7 @@ export function meaningOf(message: Message): Meaning {
     }
     case 'vote': {
       const { term, granted, preVote } = message
-      // `electorsOf` in role-events.ts finds the granted votes by this tag.
+      // `about` is a tag that the page does not show. `electorsOf` in role-events.ts finds the granted votes by it.
       const about = granted && !preVote ? `vote ${term}` : ''
       const text = `${preVote ? 'pre-vote' : 'vote'} ${granted ? 'granted' : 'refused'}`
       return {

@@ -5,9 +5,7 @@ import { lastLookAt, type Recorded } from '../../recording/recording.ts'
 import { hasArrived } from '../lanes/lanes.tsx'
 
 // Sorts the recorded messages of a PBFT run into the columns of the playground's picture, which are called bands. Each
-// band has the messages of one phase in one view, for one sequence number, up to the moment `at`.
-//
-// `lastLookAt` returns a replica's last visible state up to a moment, even if the replica is down.
+// band has the messages of one phase in one view, for one sequence number. `at` is the moment that the picture shows.
 
 /** A message that is drawn, and the digest of the request that it names for the sequence number shown. */
 export interface BandArrow {
@@ -23,13 +21,16 @@ export interface Band {
 }
 
 /**
- * The first broadcast of a request that got the sequence number. `texts` names those requests. While there are none,
- * any request will do.
+ * The band of the client's request. `acceptedTexts` has the labels of the requests that any replica has accepted for
+ * the sequence number shown. The band has the first broadcast of one of them. While there are none, it takes that of
+ * any request.
  */
-export function requestBand(messages: readonly Message[], texts: readonly string[]): Band {
+export function requestBand(messages: readonly Message[], acceptedTexts: readonly string[]): Band {
   const requests = messages.filter(
-    ({ kind, text }) => kind === 'client' && (texts.length === 0 || texts.includes(text)),
+    ({ kind, text }) => kind === 'client' && (acceptedTexts.length === 0 || acceptedTexts.includes(text)),
   )
+
+  // A broadcast consists of the messages that one sender has sent at the same time.
   const [first] = requests
   const broadcast = requests.filter(({ from, sent }) => from === first?.from && sent === first.sent)
   return { phase: 'request', view: 0, arrows: broadcast.map((message) => ({ message, digest: undefined })) }
@@ -49,7 +50,7 @@ export function phaseBands(
   if (view === 0) return [band('pre-prepare'), ...votes]
 
   // If the new-view message carries a request over for this sequence number, it takes the place of the pre-prepare.
-  // Otherwise the new primary sends an ordinary pre-prepare.
+  // Otherwise its arrows have no digest, and the new primary sends an ordinary pre-prepare.
   const newView = band('new-view')
   const needsPrePrepare = newView.arrows.length > 0 && newView.arrows.every(({ digest }) => digest === undefined)
   return [band('view-change'), newView, ...(needsPrePrepare ? [band('pre-prepare')] : []), ...votes]
@@ -68,6 +69,7 @@ function collectBand(
     if (!hasArrived(message, at)) return false
     if (phase === 'commit') return true
 
+    // A "look" is a replica's visible state. This is the receiver's last one up to the message's arrival.
     const receiver = lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined
     return (receiver?.view ?? 0) <= view
   }
@@ -87,7 +89,8 @@ function collectBand(
       // Each link gets one arrow. A new-view message is also relayed by the backups, so it gets one per receiver.
       const key = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
 
-      // The arrow shows the first message, unless that has not arrived and a retransmission has.
+      // The arrow shows the first message. A retransmission replaces it only if the first one is lost or still on its
+      // way, and the retransmission has arrived in time.
       const shown = arrows.get(key)?.message
       if (shown === undefined || (!hasArrived(shown, at) && hasArrivedInTime(message)))
         arrows.set(key, { message, digest })

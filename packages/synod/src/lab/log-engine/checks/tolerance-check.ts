@@ -22,6 +22,7 @@ export class ToleranceCheck<Simulated extends Inspected> {
   private readonly check: Check
   private readonly world: World<Simulated>
   private readonly cluster: InspectedCluster
+  /** Finds the voters that have failed so long ago that a member must have noticed. */
   private readonly failures: VoterFailures<Simulated>
   /** For each member, the facts that held at its latest inspection. */
   private readonly facts = new Map<NodeId, Facts>()
@@ -40,6 +41,7 @@ export class ToleranceCheck<Simulated extends Inspected> {
 
     this.failures.noteProgress(honest)
     for (const { id, member } of honest) {
+      // A member that is paused, or has events queued, cannot notice a failure, so its report is not checked.
       if (member?.phase === 'running' && this.failures.canNotice(id)) this.inspect(id, member)
     }
 
@@ -62,7 +64,8 @@ export class ToleranceCheck<Simulated extends Inspected> {
     const facts = new Facts(context, this.facts.get(id))
     this.facts.set(id, facts)
 
-    // Compute the actual tolerance, from the failures that the member has had time to notice.
+    // Compute the actual tolerance. `failureOf` returns a text such as "is silent" for a failure that this member has
+    // had time to notice, and otherwise undefined.
     const failures = new Map(voters.map((voter) => [voter, this.failures.failureOf(voter, id, facts)]))
     const actual = this.spareVoters(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
@@ -89,11 +92,13 @@ export class ToleranceCheck<Simulated extends Inspected> {
   /** Whether these members have no fault, have caught up, and are connected by links that are not too slow. */
   private areHealthy(voters: readonly NodeId[]): boolean {
     const { world, cluster } = this
+    // `roundTripWithProgress` is the longest round trip that Synod supports with this election timeout.
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
 
     return voters.every((id) => {
       const { member, disk } = world.node(id)
       const isFaulty = cluster.liars.has(id) || disk.isDamaged || hasFault(world, id, voters)
+      // `committed` is the highest index that any honest member has applied.
       return !isFaulty && member?.applied === this.failures.committed
     })
   }

@@ -5,7 +5,7 @@ import type { Member } from '../../../member/index.ts'
 // an older copy. Each member saves "watermarks", which say how far each peer's journal had got. A peer whose watermark
 // is beyond the copy is a "witness" of the revert.
 
-/** How far a journal has got. Places are ordered by epoch first, and then by byte position. */
+/** How far a journal has got. Places are ordered by `epoch`, the count of the member's starts, then by `position`. */
 export interface JournalPlace {
   readonly epoch: number
   readonly position: number
@@ -37,9 +37,10 @@ export function hasMarkedDisk(member: WatchedMember | undefined): boolean {
 }
 
 /**
- * Whether the member has found the end of its journal lost, and has begun a repair. Its watermarks also list its own
- * earlier processes (`history.runs`), and it empties that list when it finds such a loss. So the sign is an empty list
- * at a member that has synced records.
+ * Whether the member has found that the end of its journal is lost, and has begun a repair.
+ *
+ * This is inferred from `history.runs`, in which a member lists its own earlier processes. It empties that list when it
+ * finds such a loss. So the sign is an empty list at a member that has synced records.
  */
 export function isRepairingLostEnd(member: WatchedMember | undefined): boolean {
   return member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0

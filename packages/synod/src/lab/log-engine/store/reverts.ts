@@ -76,11 +76,13 @@ export class Reverts {
     this.members.set(id, member)
   }
 
-  /** Whether this member was reverted, and has not yet marked its disk accordingly. */
+  /**
+   * Whether this member was reverted, and has not yet marked its disk accordingly. Nothing tells this class when a
+   * member marks its disk, so this method also looks for the mark, and then ends the unnoticed revert.
+   */
   isUnnoticed(id: NodeId): boolean {
     if (id !== this.unnoticed?.id) return false
 
-    // Bring `unnoticed` up to date first: the member may have marked its disk since the last call.
     if (hasMarkedDisk(this.members.get(id))) this.unnoticed = undefined
     return this.unnoticed !== undefined
   }
@@ -120,9 +122,11 @@ export class Reverts {
   }
 
   /**
-   * A reverted member normally notices the revert, halts, and is repaired after its next start. There is one other
-   * course: if the copy has also lost the end of its journal, the member knows at once that it lacks data, and goes
-   * straight into a repair. The invariants can resume following a reverted member only at a start, so this restarts it.
+   * A reverted member normally notices the revert, halts, and is repaired after its next start. But if the copy has
+   * also lost the end of its journal, the member knows at once that it lacks data, and goes straight into a repair.
+   *
+   * This method restarts such a member, because the run's invariants can resume checking a reverted member only when it
+   * starts.
    */
   private restartIfRepairing(id: NodeId): void {
     if (!isRepairingLostEnd(this.members.get(id))) return
@@ -185,6 +189,7 @@ export class Reverts {
     return { epoch, position }
   }
 
+  /** Whether every peer that is still in the cluster has saved a watermark of `id` beyond this place. */
   private areAllWitnesses(id: NodeId, place: JournalPlace): boolean {
     const witnesses = witnessesOf(id, place, this.members)
     const isRemoved = (peer: NodeId): boolean => this.context.world.nodes.get(peer)?.halted?.code === 'removed'

@@ -39,7 +39,7 @@ interface OperationOutcome {
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leaseHolders: LeaseHolders
-  /** Undefined if the engine is a Byzantine one, to which this check does not apply. */
+  /** Checks that a lease expires in time once nobody renews it. Undefined with the Byzantine engine. */
   private readonly abandoned: AbandonedLeases | undefined
   /**
    * A store begins like one of an old release, which does not record in the log how much time its leases have used up
@@ -79,7 +79,7 @@ export class WatchesAndLocks {
       check: declareCheck(stage, checkNames.watches),
     })
 
-    const common = { random, now, after, isOver: () => now() >= plan.duration }
+    const holderContext = { random, now, after, isOver: () => now() >= plan.duration }
     // One run in four upgrades only after a third of its time. The others do so at once.
     this.upgradeAt = choose(random, 4) === 0 ? plan.duration / 3 : 0
 
@@ -89,7 +89,7 @@ export class WatchesAndLocks {
 
     // A member's `leasing` grants and renews leases. It responds with the TTL that the holder may rely on.
     this.leaseHolders = new LeaseHolders(holders, {
-      ...common,
+      ...holderContext,
       abandoned: (id, seconds) => this.expectExpiry(id, seconds),
       check: declareCheck(stage, checkNames.leaseEnd),
       grant: (id, ttl, onTtl) =>
@@ -98,8 +98,9 @@ export class WatchesAndLocks {
     })
 
     const locks = new LockHolders(holders, {
-      ...common,
+      ...holderContext,
       leaseOf: (client) => this.leaseHolders.leaseOf(client),
+      // The clients' history knows no leases, so it records a key that has expired with its lease as a deletion.
       expired: (key, revision) => clients.expired(key, revision),
       check: declareCheck(stage, checkNames.fence),
       ask: (client, operation, lease, answer) => this.submit(clients, client, operation, lease, answer),
@@ -130,11 +131,12 @@ export class WatchesAndLocks {
     lease: bigint,
     answer: (outcome: Answer, response: string) => void,
   ): void {
-    const request = ({ member, machine }: Incarnation, respond: (result: OperationOutcome) => void): void => {
+    // `callAny` picks a member, and runs this function there. What it passes to `respond` arrives below as `result`.
+    const submitAtMember = ({ member, machine }: Incarnation, respond: (result: OperationOutcome) => void): void => {
       clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
     }
 
-    this.members.callAny<OperationOutcome>(request, (result) => {
+    this.members.callAny<OperationOutcome>(submitAtMember, (result) => {
       if (result === undefined) {
         // No member was running, or the request has timed out.
         clients.abandoned(client)
@@ -154,7 +156,7 @@ export class WatchesAndLocks {
       now,
       upgradeAt: this.upgradeAt,
       newQuestion: () => ++this.lastQuestionId,
-      // A timer fires only if the member has not restarted meanwhile.
+      // A timer fires only if the member has not restarted meanwhile. `world.act` runs it as an event on that node.
       after: (delay, run) =>
         world.schedule.after(delay, () => {
           if (this.members.latestOf(id)?.member === member) world.act(id, run)

@@ -119,26 +119,28 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   }
 
   /**
-   * Whether a reported violation is a false alarm. The search shows an invariant each state in isolation. An invariant
-   * that remembers earlier events, such as "a node decides only a value that I saw proposed", can then fail wrongly.
-   * To find out, this method shows the invariant every state on the path to the violation, as the simulator would.
+   * Whether a reported violation is a false alarm. The search checks an invariant on each state in isolation. An
+   * invariant that remembers earlier events, such as "a node decides only a value that I saw proposed", can then fail
+   * wrongly. So this method checks it again on all states that lead to the violation, in order, as the simulator would.
+   *
+   * `property` names the violated property, and `path` has the events from the initial state `start` to the violation.
    */
   isFalseAlarm({ property, start, path }: Finding): boolean {
-    const invariant = invariantsOf(this.description).find(({ name }) => name === property)
+    const userInvariant = invariantsOf(this.description).find(({ name }) => name === property)
     // Some invariants compare a node before and after one event. The space checks those itself, with both states, and
     // marks them as `builtIn`.
     const comparesTwoStates = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
     // Replaying an empty path gives the initial state, or undefined if there is none with this number.
-    const { state: first } = replay(this, start.number, [])
+    const { state: initialState } = replay(this, start.number, [])
 
-    // Only one of the user's invariants can raise a false alarm, and only if it was shown single states.
-    if (invariant === undefined || comparesTwoStates || first === undefined) return false
+    // Only one of the user's invariants can raise a false alarm, and only if it was checked on single states.
+    if (userInvariant === undefined || comparesTwoStates || initialState === undefined) return false
 
-    // Collect the states along the path. The alarm is false if the invariant holds when it sees them all in order.
-    const states = [this.participants(first)]
+    // `replay` calls back with the state after each event of the path.
+    const states = [this.participants(initialState)]
     replay(this, start.number, path, (state) => {
       states.push(this.participants(state))
     })
-    return violationIn(invariant, states) === undefined
+    return violationIn(userInvariant, states) === undefined
   }
 }
