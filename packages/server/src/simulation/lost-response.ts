@@ -29,8 +29,8 @@ export function loseResponse(
   const { timeline, network, loop } = target.site
 
   // The target's writes in flight, and for each of them whether a member has applied it yet.
-  const isAppliedByWrite = new Map<Call, boolean>()
-  if (aimedAt !== undefined) isAppliedByWrite.set(aimedAt, false)
+  const writesInFlight = new Map<Call, boolean>()
+  if (aimedAt !== undefined) writesInFlight.set(aimedAt, false)
   let firstVictim: Call | undefined
 
   // The timeline announces when each call has begun, was applied, and has ended.
@@ -38,17 +38,18 @@ export function loseResponse(
     if (call.process.host !== target || !call.request.isWrite) return
 
     if (moment === 'ended') {
-      const wasTracked = isAppliedByWrite.delete(call)
+      const wasTracked = writesInFlight.delete(call)
       if (wasTracked && call === firstVictim) requestEnd()
     } else {
-      isAppliedByWrite.set(call, moment === 'applied')
+      writesInFlight.set(call, moment === 'applied')
     }
   }
   timeline.listeners.add(trackWrites)
 
-  // The network knows only bytes, so this has to infer which write, if any, the data on a route is the response to.
+  // A route is one direction of a connection. The network knows only bytes, so this has to infer which write, if any,
+  // the data on a route is the response to.
   const findWriteAnsweredOn = (route: Route): Call | undefined => {
-    for (const [call, isApplied] of isAppliedByWrite) {
+    for (const [call, isApplied] of writesInFlight) {
       // A request may know on which routes its response can arrive. If it does not, any route qualifies.
       if (!call.process.isAlive || call.request.isAnsweredOn?.(route) === false) continue
 
@@ -67,6 +68,7 @@ export function loseResponse(
 
   // The network asks this function about all data that arrives anywhere. Returning true resets the connection.
   const stopResets = network.resetOn((route) => {
+    // A response arrives on a connection that the target itself has opened.
     const isToTargetAsClient = route.to === target && route.opener === target
     if (!isToTargetAsClient) return false
 

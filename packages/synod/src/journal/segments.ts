@@ -182,9 +182,9 @@ export class Segments {
     // Files before the first segment were released. Files after the last one were prepared, and at most partly written.
     // Both kinds can be reused. The prepared ones go first, because one of them already has the next segment's name.
     const firstId = heads[0]?.id ?? 0
-    const beyond = files.filter(({ id }) => id > this.lastId)
-    const before = files.filter(({ id }) => id < firstId)
-    this.released = [...beyond, ...before].map(({ id }) => segmentFileName(id))
+    const preparedFiles = files.filter(({ id }) => id > this.lastId)
+    const releasedFiles = files.filter(({ id }) => id < firstId)
+    this.released = [...preparedFiles, ...releasedFiles].map(({ id }) => segmentFileName(id))
   }
 
   /**
@@ -193,7 +193,8 @@ export class Segments {
    */
   skipTo(id: number): void {
     this.nextIdMin = id
-    // The IDs in the names are padded with zeros, so the names compare as the IDs do.
+    // Keep the files before the last segment (`this.file`), and those from `id` on. The IDs in the names are padded
+    // with zeros, so the names compare as the IDs do.
     this.released = this.released.filter((name) => name < this.file || name >= segmentFileName(id))
   }
 
@@ -303,7 +304,10 @@ export class Segments {
     this.dependencies.ready()
   }
 
-  /** Turns the released file `old` into the next segment's file, `name`. It may have that name already. */
+  /**
+   * Turns the released file `old` into the next segment's file, `name`. The steps are: check its size, rename it unless
+   * it has that name already, sync the directory, and only then take it off the list of released files.
+   */
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
       // The outcome is either the size or a `DiskError`.
@@ -338,17 +342,20 @@ export class Segments {
   }
 
   /**
-   * Creates a file under a temporary name, and renames it once it is durable. `head` is given only for the first
-   * segment of a new journal, and is written into the file before the rename.
+   * Creates the file `name`, so that a crash never leaves it half made. The steps are: allocate it under a temporary
+   * name, write `head` if there is one, sync the file, rename it, and sync the directory.
+   *
+   * `head` is given only for the first segment of a new journal. Later segments get theirs in `advance`.
    */
   private allocate(name: string, head: Uint8Array | undefined, done: (error: DiskError | undefined) => void): void {
-    // The size is a multiple of the usual one. A head is stored twice.
+    // Round up to a multiple of the usual size. A head needs twice its length, because the file ends with a copy.
     const needed = head === undefined ? this.neededBytes : 2 * head.length
     const size = Math.max(1, Math.ceil(needed / this.segmentBytes)) * this.segmentBytes
     this.preparedBytes = size
 
-    this.disk.allocate(temporaryName, size, (error) => {
-      const failure = error ?? (head === undefined ? undefined : this.writeHead(temporaryName, head, size))
+    this.disk.allocate(temporaryName, size, (allocationError) => {
+      // The head is written only if the allocation has succeeded. If either fails, the temporary file is removed.
+      const failure = allocationError ?? (head === undefined ? undefined : this.writeHead(temporaryName, head, size))
       if (failure !== undefined) return this.disk.remove(temporaryName, () => done(failure))
 
       this.disk.sync(temporaryName, (syncError) => {

@@ -5,14 +5,19 @@ import type { Outcome } from './outcome.ts'
 // How the state machine responds to the callers of operations, and the errors that it gives them. After `Unknown`, the
 // command may or may not have been applied. After `Rejected`, it was not.
 
-/** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
+/**
+ * The callbacks for one operation or read, on the member that accepted it. An operation ends with `applied`, a read
+ * with `readable`, and either may end with `failed` instead. Exactly one of them is called, once.
+ */
 export interface MachineContext {
   /** Who waits for a command. Synod's own operations have no caller, and are proposed ahead of the commands. */
   readonly caller?: Caller
   /**
    * Called when the operation is applied. A member numbers its commands within a _session_, so that a repeated command
-   * is applied only once. `outcome` is a command's outcome, or undefined if its session has expired. `session` is the
-   * ID of the newest session, from which the caller of an operation that opens one learns its own.
+   * is applied only once.
+   *
+   * - For a command, `outcome` is its outcome, or undefined if its session has expired.
+   * - For an operation that opens a session, `session` is the new ID. Other operations get the newest session's ID too.
    */
   applied(outcome: Outcome | undefined, session: number): void
   /** Called when the state is recent enough for the linearizable read. */
@@ -40,8 +45,8 @@ export const refusedError = (): Failure =>
   })
 
 /**
- * Fails the callers of operations that will not be performed. It returns false so that `applyInSteps`, whose result
- * says whether more steps follow, can end with `return failAll(…)`.
+ * Fails the callers of operations that will not be performed. The result is always false, which means "no more steps"
+ * to `applyInSteps`, the method that applies a log entry. That method can therefore end with `return failAll(…)`.
  */
 export function failAll(contexts: readonly MachineContext[] | undefined, failure: () => Failure): false {
   for (const context of contexts ?? []) context.failed(failure())

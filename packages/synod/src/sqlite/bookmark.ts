@@ -24,11 +24,14 @@ export interface Bookmark {
 
   /** The checksum of the rows that the latest migration has written, or null if it is unknown. */
   readonly migrationSum: number | null
-  /** The checksum of the data that `sum` does not cover. If it is unknown, it stays null until all members reset it. */
+  /**
+   * The checksum of the data that `sum` misses, such as virtual tables. Once it is unknown, it stays null until all
+   * members reset it to 0, which they do at the same point in the log.
+   */
   readonly runningSum: number | null
   /**
-   * `sum` can differ between Node.js versions, but `sum + correction` does not. The correction is valid only while
-   * `runningSum` is known, and is reset together with that.
+   * Makes `sum` comparable across Node.js versions, which differ in how they hash a row with an empty blob.
+   * `sum + correction` is the same on all of them. It is never null: while `runningSum` is null, it is unknown too.
    */
   readonly correction: number
 }
@@ -42,8 +45,8 @@ export const emptyBookmark: Bookmark = {
   correction: 0,
 }
 
-// The table `synod_state` has four rows. Its primary key is named `format`, because the main row has the version of the
-// format as its key:
+// The table `synod_state` has four rows. Its columns are named after the main row, whose key is the version of the
+// format. Each of the later checksums has a row of its own, with a fixed number as its key:
 //
 //   format   applied   sum            migrations
 //   1        index     sum            the hashes, separated by spaces   (the main row)

@@ -25,6 +25,15 @@ const fullSizeRowsMax = 5
  * It draws each member's visible state, called its look. `lookAt` returns undefined for a member that is down, and
  * `lastLookAt` returns its last look. A look's `cells` are the last entries of the log, and `firstCell` is the number
  * of entries before them.
+ *
+ * A lesson introduces the picture's features one by one, and `shows` says whether to draw one:
+ *
+ *     next            marks for the leader's nextIndex
+ *     timer           the election timers
+ *     machine         a column with each member's state machine
+ *     fields          the fields of a highlighted message
+ *     disk            each member's memory and disk, in place of the logs
+ *     copy-on-write   the leader's store and its snapshot, in place of the ring
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
@@ -104,7 +113,7 @@ function newestLeader(record: Recorded, at: number): LogLook | undefined {
     .toSorted((a, b) => lastTerm(b) - lastTerm(a))[0]
 }
 
-/** The time that a full timer circle stands for. Election timeouts are drawn from [T, 2T), so it is 2T. */
+/** The milliseconds that a full timer circle stands for. Election timeouts are drawn from [T, 2T), so it is 2T. */
 function timerSpan({ plan }: Recorded): number {
   const settings = plan?.settings as { readonly member?: { readonly electionTimeout?: number } } | undefined
   return 2 * (settings?.member?.electionTimeout ?? 1000)

@@ -62,8 +62,9 @@ export class ExploredRecording implements Recorded, Past {
   private readonly exploration: Exploration
   /** Gives a message of the model its label and style. */
   private readonly say: ExploredLens['say']
-  /** True if the lens describes nothing itself. Every step is then a key event, which gets a headline. */
+  /** True if the lens writes no sentences of its own. Each step's plain description then gets a headline instead. */
   private readonly isPlain: boolean
+  /** For each member, its looks over time: one sample for each step at which its look has changed. */
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
   /** Builds `messages` from the model's network. */
   private readonly pathMessages: PathMessages
@@ -92,12 +93,15 @@ export class ExploredRecording implements Recorded, Past {
 
     // Some models keep no messages in their state. An interpreter derives them from the text of each step.
     const interpret = interpreter?.(exploration)
+
+    // `replay` calls the function after each step. It returns the last state that it has reached, and the index of the
+    // step that it could not take, if there is one.
     const { state, at: impossibleStep } = replay(space, start, path, (stateAfterStep, event) => {
       const happening = space.happening(event)
       const scene = space.scene(stateAfterStep)
       const interpreted = interpret?.(happening.text, scene.nodes)
 
-      // A derived message is drawn from the previous step to this one.
+      // Move on to this step. A message that the interpreter has derived is drawn from the previous step to this one.
       const sent = this.now
       this.now++
       for (const message of interpreted?.arrived ?? [])

@@ -106,10 +106,12 @@ export class Pod {
 
   /** Asks these pods for the membership. Rejects with a `CommandError` unless one of them has a quorum. */
   async membership(ordinalsToAsk: readonly number[]): Promise<PodMembership> {
+    // `rpc` returns a call's path, encoder and decoder, which the client's methods take as three arguments.
     const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
     const defaultTimeout = undefined
-    // The kind of client that `withLocalClient` makes can log in at any pod, even if that pod's member has no quorum.
-    // `requireLeader` makes a member without a leader fail at once, so that the next pod is asked.
+    // `withLocalClient` makes a client that can log in at any pod, even if that pod's member has no quorum.
+    // `firstResponse` tries the pods in turn, and `askOne` sends the call to one of them. With `requireLeader`, a
+    // member without a leader fails at once, so that the next pod is asked.
     const { header, members: listed } = await withLocalClient(this.clientOptions(ordinalsToAsk), async (client) =>
       client.firstResponse(async (endpoint) => client.askOne(endpoint, ...call, defaultTimeout, requireLeader)),
     )

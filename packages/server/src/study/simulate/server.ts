@@ -12,7 +12,7 @@ import { TaskThread } from '../../simulation/task-thread.ts'
 
 const hourMs = 3_600_000
 
-/** The sums over the finished runs of the server's campaign. */
+/** The sums over a _campaign_, which runs many seeds on several threads. `add` is called for each finished run. */
 class Totals implements Tally<ServerRun> {
   seeds = 0
   hours = 0
@@ -63,6 +63,7 @@ export async function simulateServer(
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
   const interruption = new Interruption()
+  // This reports the totals on standard error, until its `end` is called.
   const progress = new ProgressLine(() => totals.text)
 
   const threads = Array.from(
@@ -76,6 +77,7 @@ export async function simulateServer(
     run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
   }))
 
+  // `campaign` hands each seed to an idle runner, until all have run or one fails. It returns the lowest failing seed.
   let finding: Finding<ServerRun> | undefined
   try {
     finding = await campaign(runners, seedRange, totals, showsTimeline)

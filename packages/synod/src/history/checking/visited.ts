@@ -3,7 +3,8 @@ import type { Meter } from '../limits.ts'
 import { mix } from './states.ts'
 import { WordArena } from './word-arena.ts'
 
-// The offsets of an entry's fields. See the layout below.
+// The offsets of an entry's fields. See the layout below. Offset 0 has no constant: in both entries and sets, the plain
+// `chunk[offset]` is the address of the next set.
 const stateField = 1
 const lowField = 2
 const wordCountField = 3
@@ -31,7 +32,8 @@ const entryHeaderWords = 4
  * ```
  *
  * A `CallSet` is a bit set. Calls are placed roughly in order, so its words typically look like `full, full, mixed,
- * mixed, empty`. An entry stores only the _mixed_ words, from the index `low` to `high`, which here are 2 and 3.
+ * mixed, empty`. An entry stores only the _mixed_ words. `CallSet.low` and `high` are the indexes of the first and the
+ * last of those, here 2 and 3.
  */
 export class Visited {
   /** Counts the search's memory against its limit. */
@@ -58,6 +60,7 @@ export class Visited {
    * the caller's hash of `completed`, and `state` is the state's ID.
    */
   add(completed: CallSet, hash: number, unknown: CallSet, state: number): boolean {
+    // The number of slots is a power of two, so `& mask` wraps an index around.
     const mask = this.slots.length / 2 - 1
     // Multiplying by a large odd constant spreads the small state IDs over all 32 bits, before they join the hash.
     const entryHash = mix(hash ^ Math.imul(state + 1, 0x9e3779b1)) | 0
@@ -83,10 +86,10 @@ export class Visited {
   private isEntry(address: number, { words, low, high }: CallSet, state: number): boolean {
     const chunk = this.arena.chunkOf(address)
     const offset = this.arena.offsetOf(address)
-    const length = Math.max(0, high - low + 1)
+    const wordCount = Math.max(0, high - low + 1)
     if (chunk[offset + stateField] !== state) return false
-    if (chunk[offset + lowField] !== low || chunk[offset + wordCountField] !== length) return false
-    for (let i = 0; i < length; i++) if (chunk[offset + entryHeaderWords + i] !== words[low + i]) return false
+    if (chunk[offset + lowField] !== low || chunk[offset + wordCountField] !== wordCount) return false
+    for (let i = 0; i < wordCount; i++) if (chunk[offset + entryHeaderWords + i] !== words[low + i]) return false
     return true
   }
 
@@ -120,16 +123,16 @@ export class Visited {
 
   /** Stores a new entry with its first set, and returns its address. */
   private appendEntry({ words, low, high }: CallSet, unknown: CallSet, state: number): number {
-    const set = this.unknownWords === 0 ? -1 : this.appendSet(unknown, -1)
-    const length = Math.max(0, high - low + 1)
-    const address = this.arena.allocate(entryHeaderWords + length)
+    const firstSetAddress = this.unknownWords === 0 ? -1 : this.appendSet(unknown, -1)
+    const wordCount = Math.max(0, high - low + 1)
+    const address = this.arena.allocate(entryHeaderWords + wordCount)
     const chunk = this.arena.chunkOf(address)
     const offset = this.arena.offsetOf(address)
-    chunk[offset] = set
+    chunk[offset] = firstSetAddress
     chunk[offset + stateField] = state
     chunk[offset + lowField] = low
-    chunk[offset + wordCountField] = length
-    for (let i = 0; i < length; i++) chunk[offset + entryHeaderWords + i] = words[low + i] ?? 0
+    chunk[offset + wordCountField] = wordCount
+    for (let i = 0; i < wordCount; i++) chunk[offset + entryHeaderWords + i] = words[low + i] ?? 0
     return address
   }
 

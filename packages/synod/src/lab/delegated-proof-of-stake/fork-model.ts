@@ -9,8 +9,11 @@
 //   and a lower proposed height.
 //
 // The model keeps no blocks. A `Branch` is what the production code derives from all blocks up to a branch's tip. The
-// model checker calls the two branches `processes`. The rest of a state is `shared`: the height at which the chain has
-// forked (`fork`), and each producer's lock and greatest confirmed height (`promised`).
+// model's state has these parts:
+//
+//     processes         the two branches, of which the second is null until the chain forks
+//     shared.fork       the height of the last block that they have in common
+//     shared.promised   each producer's _commitment_: its lock, and the greatest height that it has confirmed
 //
 // A run might be: a makes block 1, the chain forks after block 1, b makes block 2 of branch 1, and c makes block 2 of
 // branch 2. If b now makes block 3 of branch 2, it confirms only height 3, because it has confirmed height 2 elsewhere.
@@ -53,7 +56,7 @@ class Steps {
   readonly options: DelegatedProofOfStakeOptions
   private readonly bounds: ForkBounds
   private readonly genesis: Block
-  /** The schedule for which the only stakeholder may vote. */
+  /** The model has a single stakeholder, `holder`, whose vote decides the election. It may vote for this schedule. */
   private readonly elected: readonly NodeId[]
   /** Three groups of producers: those that the election removes, keeps and adds. Within a group, all behave alike. */
   private readonly groups: readonly (readonly NodeId[])[]
@@ -131,12 +134,13 @@ class Steps {
     take: Take<Branch | null, Shared, never>,
   ): void {
     const commitment = shared.promised[producer] ?? noCommitment
-    // The block confirms only heights above those that the producer has confirmed on any branch. With the flaw
-    // `confirmsAgain`, the producer considers only its last block on this branch.
+    // The block confirms only heights above those that the producer has confirmed on any branch. `confirmsAgain` turns
+    // that safeguard off: the producer then considers only its own last block on this branch, which `tip.last` has.
     const confirmedOnThisBranch = tip.last[producer]?.height ?? 0
     const confirmsFrom = confirmableFrom(this.bounds.confirmsAgain === true ? confirmedOnThisBranch : commitment.height)
 
     // The stakeholder's vote can be in the first block of the chain, or in the first block after the fork.
+    // `tip.choices` has the votes that the branch already contains.
     const isFirstOfBranch = tip.height === (shared.fork ?? 0)
     const hasHolderVoted = tip.choices['holder'] !== undefined
     const mayElect = this.bounds.replaced > 0 && isFirstOfBranch && !hasHolderVoted

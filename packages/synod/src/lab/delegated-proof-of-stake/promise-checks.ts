@@ -6,13 +6,13 @@ import { compareLexically, lockOf } from './head-checks.ts'
 // An invariant for simulated runs of delegated proof of stake: an honest producer keeps the two promises on which
 // safety rests. It shares no code with the protocol.
 //
-// 1. With each block, its producer confirms the heights from `confirmsFrom` up to the block's own. It never confirms a
-//    height twice.
-// 2. A branch's _lock_ is its term (which election it follows) and its proposed height (the highest that a quorum has
-//    confirmed). A producer that signs a block takes that lock, and never builds on a branch with a lower one.
+// 1. It never confirms a height twice. A block confirms the heights from its `confirmsFrom` up to its own. So after a
+//    block at height 9, the producer's next block must have a `confirmsFrom` of at least 10, on any branch.
+// 2. It keeps to its _lock_, which it takes by signing a block. A lock is a pair: the branch's term (which election it
+//    follows), and the greatest height that a quorum has confirmed there. With the lock (2, 7), the producer may build
+//    on a branch with (2, 8) or (3, 5), but not on one with (2, 6) or (1, 9).
 //
-// An _entry_ is a block together with what a node has derived from it. The producers in the `schedule` take turns, one
-// time slot each, and a _round_ is one turn of each of them.
+// An _entry_ is a block together with what a node has derived from it, such as its height and its lock.
 
 /** A block that an honest producer has signed, and the branch that it extends. */
 interface SignedBlock {
@@ -51,7 +51,8 @@ export function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node>
 }
 
 /**
- * Whether the block confirms an ancestor that is more than eight rounds older.
+ * Whether the block confirms an ancestor that is more than eight rounds older. In one round, each producer in the
+ * `schedule` has one time slot.
  *
  * An honest producer does not do that, because such a gap may mean that its own clock is far ahead. The other nodes
  * would then ignore its block until that block's slot comes. Until then, the lock that the producer took with the block

@@ -57,6 +57,7 @@ export function lockStepSubject<State, Message>(
   return {
     name,
     sizes,
+    // The time scale from which delays and the durations of faults are derived.
     pace,
     faults: faultTypes,
     // The nodes write to disk.
@@ -65,6 +66,7 @@ export function lockStepSubject<State, Message>(
     frail: () => 0,
     settings: (stream, nodes) => drawSettings(description, stream, nodes),
     operation: (stream) => ({ propose: pick(stream, values) }),
+    // Adapts the plan's faults so that they coincide with the broadcast.
     aimFaults: (stream, plan) => aimFaults(description, stream, plan),
     play: (plan, stage) => play(description, plan, stage),
   }
@@ -139,9 +141,14 @@ function prepareReferees<State, Message>(
  * Wraps a run's `submit`, through which a client asks a node to begin the broadcast. The wrapper lets the broadcast
  * begin only if the delay bound will hold until its end.
  *
- * Until `plan.duration`, the simulator injects faults. Then comes the liveness check: the simulator cuts all links
- * while it chooses the nodes that must make progress, reconnects those, and sends each of them one more request. The
- * cut would break the delay bound of a broadcast that is still in progress.
+ * A run has two periods:
+ *
+ * 1. Until `plan.duration`, the simulator injects faults. A request that comes at a bad time is rejected, and a later
+ *    one can begin the broadcast.
+ * 2. Then comes the liveness check. The simulator cuts all links, reconnects the nodes that must make progress, and
+ *    sends each of them one last request. A request that comes too early is postponed, because no other will follow.
+ *
+ * The cut between the two would break the delay bound, so no broadcast may be in progress then.
  */
 function timelySubmit<State, Message>(
   run: Run<State, Message>,
@@ -156,7 +163,7 @@ function timelySubmit<State, Message>(
 
   return (id, client, operation, answer) => {
     const haveFaultsEnded = stage.now() >= plan.duration
-    // The rounds must end before the links are cut, or begin afterwards.
+    // The broadcast, which takes at most `longestRun`, must end before the links are cut, or begin afterwards.
     const isInTime = haveFaultsEnded || stage.now() + longestRun(settings) < plan.duration
     // During the faults, only the sender may begin the broadcast, unless it is down.
     const isItsTurn = haveFaultsEnded || id === sender || !world.isUp(sender)
@@ -168,11 +175,10 @@ function timelySubmit<State, Message>(
       return originalSubmit(id, client, operation, answer)
     }
 
-    // Some node has just restarted, and is still connecting. During the faults, a later request can begin the
-    // broadcast.
+    // Some node is still connecting.
     if (!haveFaultsEnded) return answer('rejected')
 
-    // The liveness check does not ask again, so repeat its request later. By then, `run.submit` is this wrapper.
+    // Try again later. `play` installs this wrapper as `run.submit`, so the request passes through all checks again.
     world.schedule.after(delayMax, () => world.act(id, () => run.submit(id, client, operation, answer)))
   }
 }

@@ -83,17 +83,17 @@ export class LogCompaction {
       this.taker.journalGrew(this.journal.position - this.journalPositionAtSnapshot)
       return
     }
-    // A state machine with files of its own, such as SQLite, may be ahead of the log that is replayed after a restart.
-    // Until the replay has caught up, the machine does not hold the state at the applied index.
+    // A state machine may have files of its own, such as a SQLite database, which contain the log up to `storedIndex`.
+    // After a restart, they may be at 120 while the replay is at 100. A snapshot for index 100 would then be wrong.
     if (this.store.storedIndex > state.applied) return
 
     const lastSnapshotIndex = engine.status.snapshot?.index ?? 0
     const entries = state.applied - lastSnapshotIndex
-    // A migration of the state machine can make the entries up to `obsoleteThrough` impossible to apply for future
-    // code. A snapshot should then replace those entries soon.
+    // After a migration of the state machine, future code may be unable to replay the entries up to `obsoleteThrough`.
+    // Such entries are _obsolete_, and a snapshot should replace them soon.
     const hasObsoleteEntries = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
     const isUrgent = entries > 0 && (hasObsoleteEntries || this.isReplayLong())
-    // A fraction of 0 scales the limits to 0, which makes the snapshot due at once.
+    // `due` compares the new entries and journal bytes with this fraction of their limits. With 0, it is due at once.
     const fraction = isUrgent ? 0 : this.dueFraction
     if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, fraction)) return
 
@@ -163,9 +163,9 @@ export class LogCompaction {
     // `clear` deletes the files that this snapshot replaces, and not the snapshot itself.
     if (snapshot !== undefined) this.store.clear(snapshot)
 
-    // `cut` releases the segments that are no longer needed. A released segment keeps its file until the file is
-    // reused, so startup reads it as if it were live, and it must be released again. That is skipped while the member
-    // is repairing lost data, because the next start may still need the segment.
+    // `cut` releases the segments that are no longer needed. It has to be repeated after a restart: a released segment
+    // stays on disk until its file is reused, so the startup has taken it for a live one. A member that is repairing
+    // lost data releases nothing, because its next start may still need the segment.
     if (!repairing) this.journal.cut(compacted)
   }
 

@@ -13,14 +13,15 @@ import type { MultiPaxosState } from './state.ts'
 export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosState): boolean {
   switch (message.type) {
     case 'support': {
-      // The response to a canvass (a poll before an election) can matter in three ways: it reveals a higher round, it
-      // is a refusal from a member that has decided more, or it is a vote for a round in which a campaign is still
-      // possible.
+      // This is the response to a canvass, a poll before an election. It is irrelevant only if all of these hold:
+      // - It reveals no higher round than this member has seen.
+      // - It is not a refusal from a member that has decided more, from which this member would catch up.
+      // - Its vote is for a round that this member has already promised, or an earlier one, and so is not counted.
       const { round, granted, promised, decided } = message
       const reportsHigherRound = promised.round > Math.max(state.highestRoundSeen, state.promised.round)
-      const reportsDecisions = !granted && decided > lastDecided(state)
+      const invitesCatchUp = !granted && decided > lastDecided(state)
       const isForPastRound = round <= state.promised.round
-      return !reportsHigherRound && !reportsDecisions && isForPastRound
+      return !reportsHigherRound && !invitesCatchUp && isForPastRound
     }
     case 'promise':
       // A long promise arrives in several parts. Once the sender's promise is `complete`, a further part adds nothing.

@@ -16,8 +16,8 @@ export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
   const { state, options } = paxos
   const undecided: Placed[] = []
   for (let slot = Math.max(first, state.decided + 1); slot <= lastIndex(state); slot++) {
-    const accepted = acceptedAt(state, slot)
-    if (accepted !== undefined) undecided.push({ slot, ...accepted })
+    const acceptedInSlot = acceptedAt(state, slot)
+    if (acceptedInSlot !== undefined) undecided.push({ slot, ...acceptedInSlot })
   }
 
   const accepted = prefixWithin(undecided, options.maxMessageBytes)
@@ -43,19 +43,24 @@ export function isLarge({ accepted }: Promise): boolean {
  * 1. This member sends an empty part after the large one. Being small, the empty part overtakes it on the link.
  * 2. The candidate restarts its timer, and repeats its `prepare`.
  * 3. This member restarts its timer too, and gets here again. It sends another empty part.
+ *
+ * So one large part leads to several calls. What each sends depends on whether the link is busy (`isInTransit`):
+ *
+ *     the link   the large part                    the call sends
+ *     idle       has not been sent yet             the large part, and an empty part
+ *     busy       is probably still on its way      only an empty part
+ *     idle       has arrived, but was not taken    only the large part
  */
 export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
   const { state, env } = paxos
   const message = promiseOf(paxos, first)
   if (!isLarge(message)) return env.send(to, message)
 
-  // If the link is still busy, it is probably carrying the large part from an earlier call, so do not send that again.
   if (!isInTransit(env, to)) {
     env.send(to, message)
 
-    // `largePromise` identifies the large part that was sent last. If that was this very part, it has arrived, since
-    // the link was idle. Yet the candidate asks again, so it has dropped the part, perhaps because its disk is full.
-    // Send no empty part then, so that the candidate times out and another can be elected.
+    // `largePromise` is the large part that was sent last. If it is this very part, the candidate has dropped it,
+    // perhaps because its disk is full. Without an empty part, that candidate times out, and another can be elected.
     const { round } = state.promised
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
@@ -95,6 +100,7 @@ export function prepareRest(paxos: MultiPaxosContext): void {
   for (const id of membersOf(state.activeMembership.membership)) {
     const known = state.promises[id]
     if (id === env.self || known?.complete === true) continue
+    // Continue after the last part that has arrived. `transfer` is only for elections that a leader has requested.
     const from = Math.max(state.decided, known?.through ?? 0) + 1
     env.send(id, { type: 'prepare', ballot: state.promised, from, transfer: false })
   }

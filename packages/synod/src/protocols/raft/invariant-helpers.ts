@@ -30,23 +30,24 @@ export function trackNewEntries(): (node: RaftNode, visit: EntryCheck) => string
     const term = termAt(state, last)
 
     // Most events leave the end of the log unchanged, and then there is nothing to visit.
-    let before = seen.get(id)
-    if (before?.last === last && before.term === term) return undefined
+    let seenEnd = seen.get(id)
+    if (seenEnd?.last === last && seenEnd.term === term) return undefined
 
     // A node that is seen for the first time counts as having had an empty log.
-    if (before === undefined) {
-      before = { last: 0, term: undefined }
-      seen.set(id, before)
+    if (seenEnd === undefined) {
+      seenEnd = { last: 0, term: undefined }
+      seen.set(id, seenEnd)
     }
 
     // If the previous last entry is still there, only the entries after it are new. Otherwise the log was truncated at
-    // an unknown point, so visit all of it. The log begins after `compacted.index`, up to which a snapshot replaces it.
-    const hasOldEnd = termAt(state, before.last) === before.term
-    const first = hasOldEnd ? Math.max(before.last, state.compacted.index) + 1 : state.compacted.index + 1
+    // an unknown point, so visit all of it. A snapshot has replaced the entries up to `compacted.index`, so neither
+    // case starts earlier than the entry after that.
+    const hasOldEnd = termAt(state, seenEnd.last) === seenEnd.term
+    const first = hasOldEnd ? Math.max(seenEnd.last, state.compacted.index) + 1 : state.compacted.index + 1
 
-    // Update the node's record in `seen` for the next call.
-    before.last = last
-    before.term = term
+    // Remember the current end for the next call. `seenEnd` is the very object in `seen`.
+    seenEnd.last = last
+    seenEnd.term = term
 
     for (let index = first; index <= last; index++) {
       const violation = visit(index, entryAt(state, index))

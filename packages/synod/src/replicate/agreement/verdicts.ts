@@ -3,9 +3,10 @@ import type { VotesNote } from '../../machine/index.ts'
 
 export type Verdict = 'applied' | 'rejected'
 
+/** The votes so far on a command that has no verdict yet. */
 interface OpenVote {
   readonly votes: Map<NodeId, Verdict>
-  /** The size of the electorate. Each vote states one, and the largest counts. */
+  /** The number of voters in the cluster. Each vote states this number, and if they differ, the largest counts. */
   voters: number
 }
 
@@ -30,6 +31,7 @@ export class Verdicts {
     this.trustedVoters = trustedVoters
   }
 
+  /** Counts one member's note, which lists the numbers of the commands that it votes `rejected` or `applied` on. */
   add(author: NodeId, { voters, rejected, applied }: VotesNote): void {
     const trusted = this.trustedVoters?.()
     if (trusted !== undefined && !trusted.includes(author)) return
@@ -40,16 +42,18 @@ export class Verdicts {
   }
 
   private count(command: number, author: NodeId, vote: Verdict, voters: number): void {
-    const openVote = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
-    if (typeof openVote === 'string' || openVote.votes.has(author)) return
+    const entry = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
+    // The vote comes too late if there is already a verdict, or if this member has voted before.
+    if (typeof entry === 'string' || entry.votes.has(author)) return
 
-    openVote.votes.set(author, vote)
-    openVote.voters = Math.max(openVote.voters, voters)
+    entry.votes.set(author, vote)
+    entry.voters = Math.max(entry.voters, voters)
 
-    const equalVotes = [...openVote.votes.values()].filter((other) => other === vote).length
-    // A rejection needs more than half of the voters. So once half have voted `applied`, a rejection is impossible.
-    const isFinal = vote === 'rejected' ? 2 * equalVotes > openVote.voters : 2 * equalVotes >= openVote.voters
-    this.commands.set(command, isFinal ? vote : openVote)
+    const equalVotes = [...entry.votes.values()].filter((other) => other === vote).length
+    // A rejection needs more than half of the voters. With four voters, it takes three votes, so two votes for
+    // `applied` make it impossible.
+    const isFinal = vote === 'rejected' ? 2 * equalVotes > entry.voters : 2 * equalVotes >= entry.voters
+    this.commands.set(command, isFinal ? vote : entry)
   }
 
   /** Returns undefined while there is no verdict. */
@@ -71,10 +75,10 @@ export class Verdicts {
 
   /** Takes back a vote that cannot be genuine, because it is in the log before its command. A verdict stays. */
   discard(command: number, author: NodeId): void {
-    const openVote = this.commands.get(command)
-    if (typeof openVote !== 'object') return
-    openVote.votes.delete(author)
-    if (openVote.votes.size === 0) this.commands.delete(command)
+    const entry = this.commands.get(command)
+    if (typeof entry !== 'object') return
+    entry.votes.delete(author)
+    if (entry.votes.size === 0) this.commands.delete(command)
   }
 
   /** Forgets the votes and verdicts on all commands up to and including this one. */

@@ -23,16 +23,19 @@ const describeMembers = perMembership((membership) => ({
  * Chooses the rules by which an encoded command (`text`) is applied. They travel with the command in the log, so that
  * all members treat it alike, whichever release they run.
  *
- * Normally a command is _strict_: it is applied with the checks of the current release. A member is _outdated_ if its
- * release does not know those checks. While there is one, commands are lenient, and may contain only JSON values.
- * Throws `Rejected` for a command that the outdated member could not read.
+ * Normally a command is _strict_: it is checked for common mistakes, such as modifying the state. A member is
+ * _outdated_ if its Synod release does not know those checks. While there is one, commands skip the checks, and may
+ * contain only JSON values. Throws `Rejected` for a command that the outdated member could not read.
+ *
+ * `machineVersion` is the version of the user's state machine that the cluster runs.
  */
 export function commandRulesFor(text: string, membership: Membership, machineVersion: number): CommandRules {
   const { isAmongDialects, outdatedMember } = describeMembers(membership)
+  // Dialects are reported only if all members that have started run a release that knows about them.
   if (isAmongDialects) return amongDialects
 
-  // An outdated release can run only version 0 of the user's machine. Once the machine has a later version, a member
-  // that really is outdated has halted, and a running one that claims to be is Byzantine. Neither needs lenient rules.
+  // After version 0 of the machine, outdated members are ignored, because their release cannot run a later version.
+  // Such a member has halted. If it still runs, it is Byzantine, and only pretends to be outdated.
   if (outdatedMember === undefined || machineVersion > 0) return usualCommandRules
 
   const hasOnlyJsonValues = !isRichText(text)

@@ -47,7 +47,7 @@ const busyMs = 2
 
 /** Runs the commands of the jobs that it is given, and proposes the resulting operations. */
 export class Executor {
-  /** A random number that distinguishes this executor from those of other processes. Its stamps count up from here. */
+  /** A random number that distinguishes this executor from those of other processes. `lastStamp` starts here. */
   readonly id: number
   private readonly parts: ExecutorParts
   private readonly member: ExecutorParts['member']
@@ -55,7 +55,10 @@ export class Executor {
   private readonly alarm: Alarm
   private waiting = new Queue<Job>()
   private readonly chain: RunChain
-  /** A _stamp_ is a unique number for the state after a run. This is the last one that was handed out. */
+  /**
+   * The last _stamp_ that was handed out. Each run leaves a new stamp on the state, and names the one that it expects
+   * to find there. So a run has no effect if the run that it builds on was lost.
+   */
   private lastStamp: number
   /** While runs are in flight, no speculation begins before this time. See `pauseFactor`. */
   private pausedUntil = 0
@@ -78,6 +81,7 @@ export class Executor {
     this.id = firstStampFrom(host.seed())
     this.lastStamp = this.id
 
+    // Jobs may be waiting for the member to become ready, for a change of leadership, or for a check of the clock.
     for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.checkWaitingSoon)
     state.changed.on(() => {
       if (state.name === 'stopped') queueMicrotask(() => this.end())
@@ -109,6 +113,7 @@ export class Executor {
     if (this.waiting.length === 0) return
     if (!member.status.leading) return member.enter(() => this.dropWaiting(notLeading()))
 
+    // Without a delay, ask for a turn now. With one, drop the overdue jobs, and come back here when it has passed.
     const delay = this.delayBeforeRunning()
     member.enter(() => {
       if (delay > 0) return this.dropOverdue(member.now())
@@ -137,6 +142,7 @@ export class Executor {
     return isReady && this.member.status.leading && !this.chain.isBroken && this.chain.hasCapacity
   }
 
+  /** A run carries a command's writes, so the storage must be able to record them. */
   private get storageRecordsWrites(): boolean {
     return this.parts.machine.state.recorder !== undefined
   }
@@ -166,16 +172,17 @@ export class Executor {
   /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
   private startJobs(speculation: Speculation): void {
     const { member } = this
-    // This collects the runs that are in flight, so that each new job can take them into account.
+    // This notes which calls and timers the runs in flight have dealt with, so that no job runs one of them again.
     const uncommitted = new Uncommitted()
     const turn = { state: this.parts.machine.state, uncommitted, speculation, member }
 
-    const began = member.now()
+    // The last speculation was rolled back, so this one must first repeat the writes of the runs in flight.
+    const replayBegan = member.now()
     this.chain.replay(speculation, uncommitted)
     if (this.chain.isBroken) return
 
     let now = member.now()
-    const replayMs = now - began
+    const replayMs = now - replayBegan
     // After a long replay the slice is as long, so that the replay does not take up most of the turn.
     const sliceEnd = now + Math.max(sliceMs, replayMs)
 

@@ -19,7 +19,8 @@ import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
  *
  * - `notes`: it reads and writes notes, a kind of message between members.
  * - `strict`: it knows strict commands, which are checked for common mistakes such as modifying the state.
- * - `compare` and `clock`: it responds to the notes with those names.
+ * - `compare`: it responds to the note that asks for a digest of its state.
+ * - `clock`: it responds to the note that asks for its wall clock.
  *
  * The list is complete. Later abilities are announced together, by one number, the _cluster level_. Every release that
  * supports level 1 has all four features.
@@ -48,9 +49,8 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     levelSupport.feature,
     ...consentFeaturesUpTo(consentedLevel),
 
-    // The versions of the machine, how each stores its state, and their migrations. No real machine has the version
-    // `reservedVersion`. A raise of the cluster level is disguised as a switch to that version, so that the oldest
-    // builds, which know nothing of levels, stop when it happens (see level-support.ts).
+    // The versions of the machine, how each stores its state, and their migrations. `reservedVersion` is not a real
+    // version. It is listed because a raise of the cluster level is recorded as a switch to it (see level-support.ts).
     versionsFeature([...versions, reservedVersion]),
     ...kindFeatures(code.kinds),
     ...migrationFeatures(code),
@@ -71,7 +71,7 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
 
 /** Maps each release feature to the members that lack it. The result is cached for each membership. */
 const membersLackingEach = perMembership((membership) => {
-  const without = (feature: string): NodeId[] =>
+  const membersLacking = (feature: string): NodeId[] =>
     membersOf(membership).filter((member) => {
       // `contacts` has each member's metadata.
       const { disk, features } = readContact(membership.contacts[member])
@@ -79,7 +79,7 @@ const membersLackingEach = perMembership((membership) => {
       const hasStarted = disk !== undefined
       return hasStarted && !features.includes(feature)
     })
-  return new Map(releaseFeatures.map((feature) => [feature, without(feature)]))
+  return new Map(releaseFeatures.map((feature) => [feature, membersLacking(feature)]))
 })
 
 /**

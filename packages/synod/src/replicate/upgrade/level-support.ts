@@ -3,14 +3,15 @@
  * metadata which levels they support, and whether they consent to raising the level. The metadata is a list of short
  * texts, called _features_.
  *
- * Members may still run an _early build_ of Synod, from before release 0.2.0. The oldest of those know nothing of
- * levels, and yet they must stop when the level is raised. So a raise is disguised as something that they do know: a
- * switch of the user's state machine to a new version. It works like this:
+ * To _support_ a level is to have the code for it. To _consent_ to a level is to agree that the cluster moves to it.
  *
- * - The raise is a switch to `reservedVersion`, a version number that no real machine has.
- * - A switch is valid only if most voters advertise the same _kind_ of machine, such as `sqlite`, for the new version.
- * - `reservedKinds` has a made-up kind for each level. A member consents to a level by advertising that kind for
- *   `reservedVersion`.
+ * Members may still run an _early build_ of Synod, from before release 0.2.0. The oldest of those know nothing of
+ * levels, and yet they must stop when the level is raised. They do stop when the user's state machine switches to a
+ * version that they lack. So a raise is disguised as a switch to `reservedVersion`, which no real machine has.
+ *
+ * Consent is disguised too. A switch is valid only if most voters advertise the same _kind_ of machine, such as
+ * `sqlite`, for the new version. So `reservedKinds` has a made-up kind for each level, and a member consents to a level
+ * by advertising that kind for `reservedVersion`.
  *
  * For example, suppose that a member supports level 2:
  *
@@ -58,7 +59,7 @@ export function commonLevelOf(membership: Membership, self: NodeId): number {
 }
 
 /**
- * Whether the members support a level, and most voters consent to it.
+ * Whether the cluster may be raised to a level: the members support it, and most voters consent to it.
  *
  * This rule must never change. Under PBFT, each member uses it to decide whether a log entry is applied, so all
  * releases must give the same answer.
@@ -75,8 +76,8 @@ export function mayRaise(membership: Membership, level: number): boolean {
   const isValidSwitch =
     isMajorityKind(membership, reservedVersion, consentKind) && maySwitch(membership, reservedVersion)
 
-  // Levels above 1 have a third check: the members must name the level as supported. Level 1 is exempt, because build
-  // 467ed4c1 raises to it after the first two checks alone, and this release has to reach the same answer.
+  // The third check, `levelSupport.mayRaise`, is that the members support the level. It is skipped for level 1, because
+  // the early build 467ed4c1 raises to that level without it, and this release has to reach the same answer.
   return isValidSwitch && (level === 1 || levelSupport.mayRaise(membership, level))
 }
 

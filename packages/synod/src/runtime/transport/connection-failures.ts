@@ -4,8 +4,10 @@ import type { Channel } from '../../core/index.ts'
 const failuresBeforeWarning = 5
 
 /**
- * When a failure is logged as a warning, instead of at the debug level. A peer that is down makes every attempt on all
- * three channels fail. So, except with `always`, only the urgent channel warns, and only once until it connects again.
+ * When a failure is logged as a warning, instead of at the debug level.
+ *
+ * A member connects to each peer on three channels: `urgent`, `bulk` and `snapshot`. If the peer is down, all three
+ * keep failing. So, except with `always`, only the urgent channel warns, and only once until it connects again.
  *
  * - `always`: each time, and on every channel.
  * - `at once`: already for the first failed attempt.
@@ -25,7 +27,7 @@ export class ConnectionFailures {
     this.channel = channel
   }
 
-  /** Counts a failure, and returns the level at which to log it. */
+  /** Counts a failure, and returns its log level. `wasOpen` tells a lost connection from a failed attempt. */
   record(policy: WarningPolicy, wasOpen: boolean): 'warn' | 'debug' {
     this.count++
     const deservesWarning = wasOpen || policy === 'at once' || this.count >= failuresBeforeWarning

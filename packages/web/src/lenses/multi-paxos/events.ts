@@ -6,7 +6,8 @@ import { noOp } from './labels.ts'
 import type { MultiPaxosLook } from './look.ts'
 
 // Narrates Multi-Paxos in the playground, by comparing a member's visible state (its look) with the previous one. In a
-// `phrase` template, an array such as `${[id]}` is shown as highlighted member names.
+// `phrase` template, an array such as `${[id]}` is shown as highlighted member names. The looks are called `now` and
+// `before`, and `Past` answers questions about the run so far.
 
 /** Reports that a member has taken a new role, or that a candidate tries again with a higher ballot. */
 export function roleEvents(
@@ -21,6 +22,7 @@ export function roleEvents(
   if (protocolRole === before.protocolRole && !isNewBallot) return []
 
   switch (protocolRole) {
+    // Before it becomes a candidate, a member canvasses: it asks whether it could win.
     case 'canvasser':
       return [
         {
@@ -63,10 +65,12 @@ export function roleEvents(
 
 /** Reports each client value once, when the first member learns that it is chosen. */
 export function slotEvents(now: MultiPaxosLook, before: MultiPaxosLook, past: Past): readonly Event[] {
+  // `cells` are the last slots of the member's log, and `firstCell` is the number of slots before them.
   return now.cells.flatMap((cell, i): Event[] => {
     const slot = now.firstCell + i + 1
     const isChosen = cell?.isFirm === true
-    // `past.isNew` returns true only once in a run for each name.
+    // Skip the slot unless this member has just learned that it is chosen, and is the first to do so. `past.isNew`
+    // returns true only once in a run for each name, so it must be called last.
     if (!isChosen || slot <= before.commitIndex || !past.isNew(`slot ${slot}`)) return []
     if (cell.text === noOp || isMembershipText(cell.text)) return []
 

@@ -12,8 +12,10 @@ import type { PictureProps } from '../picture.ts'
 type Entry = TreeEntry<Block, Branch>
 
 /**
- * The two stages that make the first block irreversible. It is proposed once more than two thirds of the producers have
- * confirmed it, and irreversible once as many have shown that they know this.
+ * Follows one block, the oldest in the picture after the genesis block, through the two stages of finality:
+ *
+ * 1. It is _proposed_ once more than two thirds of the producers have confirmed it.
+ * 2. It is _irreversible_ once as many have shown that they know this, by making a block in which it is proposed.
  */
 export function Stages(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props).filter(({ height }) => height > 0)
@@ -60,7 +62,10 @@ interface StageProps extends PictureProps {
   readonly result: string | undefined
 }
 
-/** A bar that fills up with the producers that count toward a stage. */
+/**
+ * A bar that fills up with the producers that count toward a stage. A lesson highlights it by its stage and those
+ * producers, such as `stage-1 ab`.
+ */
 function Stage({ record, part, schedule, number, title, blocks, result }: StageProps): JSX.Element {
   const producers = [...new Set(blocks.map(({ block }) => block.producer))]
   const label = (id: NodeId): string => `in block ${blocks.find(({ block }) => block.producer === id)?.height}`

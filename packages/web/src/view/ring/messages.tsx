@@ -36,17 +36,19 @@ export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seat
   return inFlight(record, at)
     .filter(({ from, to, kind, isResponse }) => from !== to && !(isResponse === true && kind === 'beat'))
     .map((message) => {
-      // A lost message has no arrival time, and is given a nominal one.
+      // Only a lost message has no arrival time, and `inFlight` leaves those out. The default is for the type checker.
       const { from, to, sent, arrives = sent + 1, kind, text } = message
       const progress = (at - sent) / (arrives - sent)
       const line = seating.line(from, to)
+      // `normal` is the direction to the left of the link.
       const inLane = (place: Place): Place => shifted(place, normal(line.from, line.to), laneOffset)
       const shape = shapeOf(message)
 
       return {
         message,
         name: kind === 'beat' ? 'heartbeat' : text || 'message',
-        // The last argument of `along` is the distance to keep from the members' discs.
+        // `along` returns the point at a share of the line, which here ends 8 or 14 SVG units short of the members'
+        // discs. The trail starts where the drawn link does. The dot's center stays its radius of 6 further in.
         start: inLane(along(line, 0, 8)),
         place: inLane(along(line, progress, 14)),
         hue: dotHue(message, shape),

@@ -26,7 +26,10 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
        * creates a new object, so this one no longer changes.
        */
       const lastIntactDisks = new Map<NodeId, State>()
-      /** The repairs in progress, each with the highest index that was decided when the loss was noticed. */
+      /**
+       * The repairs in progress. `decidedAtLoss` is the highest index that was decided when the loss was noticed.
+       * `incarnation` is the latest start of the member in which it was seen repairing.
+       */
       const repairs = new Map<NodeId, { readonly incarnation: number; readonly decidedAtLoss: Index }>()
       let highestDecided = 0
 
@@ -36,17 +39,19 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
 
         const repair = repairs.get(id)
         if (view.stage(state) !== 'intact') {
-          // A restart during a repair continues it, so the index from its beginning is kept.
+          // Note a new repair, or a restart during one. A restart continues the repair, so `decidedAtLoss` stays.
           if (repair?.incarnation !== incarnation)
             repairs.set(id, { incarnation, decidedAtLoss: repair?.decidedAtLoss ?? highestDecided })
           return undefined
         }
 
-        // The member is intact. There is something to check only if this very process has just finished a repair, and
-        // its disk from before the loss is known.
+        // The member is intact, so remember its disk in case of a later loss.
         const diskBeforeLoss = lastIntactDisks.get(id)
         lastIntactDisks.set(id, durable)
         repairs.delete(id)
+
+        // Go on only if a repair has just ended: at its previous event, the member was repairing, and it has not
+        // restarted since. Its disk from before the loss must be known too.
         if (diskBeforeLoss === undefined || repair?.incarnation !== incarnation) return undefined
 
         // The repair ended too early if the first entry that the member lacks was decided, and was on that disk.

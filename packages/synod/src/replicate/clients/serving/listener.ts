@@ -33,8 +33,11 @@ export class ClientListener {
   private readonly log: Logger
   private readonly warnings: ConnectionWarnings
   private readonly connections = new Set<Connection>()
+  /** The sockets that are accepted, but not admitted as connections yet. Their number and their time are limited. */
   private readonly handshakes = new Handshakes()
+  /** Counts the memory that all clients use, against limits that follow from the size of V8's heap. */
   private readonly budget = new Budget(limitsFor(oldGenerationBytes()))
+  /** Everything in the member that a client can reach. */
   private readonly service: Service
   private announcedStatus: MemberStatus | undefined
   private timer: NodeJS.Timeout | undefined
@@ -72,6 +75,7 @@ export class ClientListener {
     this.timer = setInterval(() => this.tick(), tickMs)
   }
 
+  /** Every socket starts here. With TLS it goes on to `authenticate`, and either way to `admit` or `refuse`. */
   private accept(socket: Socket): void {
     const { tlsServer } = this
     socket.on('error', this.logSocketError)
@@ -124,7 +128,7 @@ export class ClientListener {
 
   /**
    * Sends a refusal, and discards the socket's input. With `permanent`, the client does not try again. The socket
-   * counts as a handshake until it closes.
+   * stays in `handshakes`, whose timeout closes it if the client does not.
    */
   private refuse(socket: Socket, reason: string, { permanent }: { readonly permanent: boolean }): void {
     this.warn(socket, reason)

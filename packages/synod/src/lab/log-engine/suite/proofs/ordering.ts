@@ -17,6 +17,10 @@ import {
 //
 // A command is identified by its sequence number. `world.propose(member, number)` returns whether the member accepted
 // it. `commit(world, number)` proposes a command, and waits until all running members have applied it.
+// `appliedCommands` lists a member's applied commands as one text, so that two logs can be compared with `===`.
+//
+// In some engines only the leader accepts commands, and in others every member does. `proveAllAccept` and
+// `proveMinorityReturns` run only for the second kind.
 
 export function proveOneOrder(world: World): void {
   for (const sequence of range(1, 20)) commit(world, sequence)
@@ -67,6 +71,7 @@ export function proveSingleMember(world: World): void {
   )
 }
 
+/** A leader that is cut off decides nothing and steps down, while the majority elects another. */
 export function proveMinorityStalls(world: World): void {
   const leader = awaitLeader(world)
   commit(world, 1)
@@ -87,6 +92,7 @@ export function proveMinorityStalls(world: World): void {
     assert(appliedCommands(world, id) === appliedCommands(world, leader), 'log orders must match')
 }
 
+/** A command that a member accepts while it is cut off is not lost, but is decided once the partition heals. */
 export function proveMinorityReturns(world: World): void {
   commit(world, 1)
   const leader = awaitLeader(world)
