@@ -13,8 +13,8 @@ import { hostCheck, type CertificateCheck } from './name-checks.ts'
 // it, so that an application cannot connect as a member.
 //
 // A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. An application needs
-// only the client usage, whereas a member acts as both toward its peers. There are three rules, of which the first that
-// applies decides:
+// only the client usage, whereas a member acts as both toward its peers. A certificate may also have a _member name_,
+// which is a subject alternative name such as `synod:member:a`. The first of these rules that applies decides:
 //
 // 1. If the engine is Byzantine, or our own certificate has a member name, a peer's certificate must have its name.
 // 2. If we have a separate certificate for outgoing connections, and the peer port refuses applications' certificates
@@ -77,8 +77,10 @@ export function openPeerCredentials(
 }
 
 /**
- * Whether the peer port refuses clients' certificates whatever their usages: because clients have a separate CA, or
- * because the port accepts only certain common names.
+ * Whether the peer port refuses clients' certificates whatever their usages. That is so in two cases:
+ *
+ * - No CA of the clients is a CA of the peers, or can descend from one.
+ * - The port accepts only certain common names (`allowedNames`).
  */
 function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined): boolean {
   const clientCas = clients?.authorities ?? []
@@ -89,11 +91,11 @@ function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined
     const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
     if (isSameOrIssuedByPeerCa) return true
 
-    // The clients' CA could still descend from the peers' CA through other CAs. That depends on its issuer:
+    // `clientCa` could still descend from `peerCa` through other CAs. That depends on who has issued `clientCa`:
     //
-    // - If it is also the issuer of the peers' CA, the two are siblings, and neither descends from the other.
-    // - If it is in the clients' CA file, as a root always is, it gets this same check in its own turn.
-    // - Otherwise it is unknown, and could be below the peers' CA.
+    // - The issuer of `peerCa`: the two are siblings, so the answer is no.
+    // - A CA in the clients' CA file, as for a root, which issues itself: no, because that CA is checked separately.
+    // - Any other CA: yes, because it is unknown and could be below `peerCa`.
     const isIssuerInFile = clientCas.some(({ subject }) => subject === clientCa.issuer)
     return clientCa.issuer !== peerCa.issuer && !isIssuerInFile
   }

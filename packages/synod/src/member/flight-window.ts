@@ -35,13 +35,16 @@ const clusterWeight = 0.25
  * The caller asks for the window's `size` before each command. It calls `depart` when it proposes the command, and
  * `landed` when the command has been applied. A slow landing shrinks the window, and a fast one may enlarge it.
  *
- * Only a delay that grows with the load counts. Round trips and the syncs of this member's disk delay a small command
- * as much as a large one, so a smaller window would only lower the throughput. There are two estimates of that fixed
- * delay: the caller passes one as `unavoidable`, and this class measures `baseLatency`. The _usual latency_ is twice
- * the larger one.
+ * Round trips and the syncs of this member's disk delay a small command as much as a large one, so a smaller window
+ * would not help against them. The class therefore separates that fixed delay from the delay that the load adds:
  *
- * For example, if a command usually takes 20 ms, congestion begins when one takes more than 520 ms (`toleratedDelay`
- * more). The window is then sized for a latency of 270 ms (`congestedDelay` more), until the congestion is over.
+ * | latency       | meaning                                                                   | example |
+ * |---------------|---------------------------------------------------------------------------|---------|
+ * | `unavoidable` | the fixed delay, as the caller computes it from round trips and syncs     | 8 ms    |
+ * | `baseLatency` | the fixed delay, as this class measures it on commands that met no queue  | 10 ms   |
+ * | usual         | twice the larger of those two                                             | 20 ms   |
+ * | tolerated     | usual + `toleratedDelay`: a slower command begins a congestion            | 520 ms  |
+ * | allowed       | what the window is sized for: tolerated, or in congestion usual + 250 ms  | 270 ms  |
  */
 export class FlightWindow {
   /** The window, as learned from earlier commands. */

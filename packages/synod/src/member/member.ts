@@ -122,7 +122,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.timers = core.timers
     this.state = core.state
 
-    // Some parts need others that are created after them. They reach those through callbacks.
+    // Some parts need others that are created after them, and reach those through callbacks that run only later:
+    // `proposals` asks `syncWatch` how long syncs take, and `health` reads `disk`, `journal` and `leadership`.
     const proposals = new Proposals(core, (): number => syncWatch.recentTime)
     const reads = new Reads(core, proposals)
     this.proposals = proposals
@@ -138,6 +139,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.health = health
     this.leadership = leadership
 
+    // `syncWatch` times the journal's syncs. The disk manager reports completed syncs by calling `durable`.
     const syncWatch = new SyncWatch(core, () => this.syncTimeChanged())
     const durable = (count: number): void => this.journalSynced(count)
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable })
@@ -300,8 +302,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.disk.syncWatch.begin()
     }
 
-    // Watermarks record how far the journal was written, so that an older copy of the directory is detected. For the
-    // same purpose, a run's sequence numbers begin at a random point. Without watermarks, neither is needed.
+    // `sequences` numbers this member's requests. Without watermarks, a run's numbers always begin at the same point.
     if (this.options.watermarks !== true) {
       const startingPoint = 0
       core.sequences.begin(epoch, startingPoint)
@@ -309,6 +310,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       return
     }
 
+    // Watermarks record how far the journal was written, so that an older copy of the directory is detected. Such a
+    // copy repeats an earlier epoch, so here the run's sequence numbers begin at a random point.
     const reverted = (): void => state.enter({ type: 'reverted' })
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)

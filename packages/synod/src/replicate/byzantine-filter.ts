@@ -29,7 +29,10 @@ export class ByzantineFilter implements EntryFilter {
   /** The entries that are decided but not yet applied, by log index. */
   private readonly decidedEntries = new Map<Index, Decided>()
 
-  /** Records who proposed a decided entry. Called before the entry is applied. */
+  /**
+   * Records who proposed a decided entry, and the membership at its index, unless the engine no longer knows that.
+   * Called before `admit`, which runs when the entry is applied.
+   */
   decided(index: Index, proposer: NodeId, membership?: Membership): void {
     this.decidedEntries.set(index, { proposer, membership })
   }
@@ -87,8 +90,8 @@ function opensTooMany(operations: readonly Operation[], proposer: NodeId, state:
   for (const operation of operations) {
     if (operation.type !== 'open') continue
 
-    // A session's `opening` numbers the start of the member in which it was opened. A session from start 3 closes that
-    // member's sessions from the starts 1 and 2, so those do not count.
+    // An `open` operation creates a session, and its `opening` counts the starts of the member's process. A session
+    // from the third start closes that member's sessions from the first two, so those do not count.
     const sessions = [...state.sessions.owners.values()]
     const kept = sessions.filter(({ member, opening }) => member === proposer && opening >= operation.opening)
     opened++

@@ -4,7 +4,10 @@ import type { MemberHost } from './member-host.ts'
 
 /** Two clocks agree if they differ by less than this. */
 export const toleranceMs = 1000
-/** A clock that is this far behind the cluster's time is wrong, unless all clocks are. */
+/**
+ * The _cluster's time_ is part of the replicated state. It comes from the members' commands, and never goes back. A
+ * clock that is this far behind it counts as wrong, unless all clocks are.
+ */
 export const lagMaxMs = 10_000
 
 /**
@@ -30,7 +33,10 @@ interface CheckParts {
 
 /**
  * One round of asking the voters for their clocks. It collects their responses, and chooses a clock whose time a
- * majority has reached. Its owner, `ClusterClock`, sends the request and passes the responses in.
+ * majority has reached. The request and the responses all travel as entries of the replicated log.
+ *
+ * Its owner, `ClusterClock`, submits the request, and then calls `startWaiting`. It passes each response to
+ * `addResponse`, and calls `choose` until the result is no longer `waiting`.
  */
 export class ClockCheck {
   /** Responses repeat this random ID, which tells them from the responses to other checks. */

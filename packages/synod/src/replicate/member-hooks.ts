@@ -8,8 +8,11 @@ import type { ReplicaParts } from './replica-parts.ts'
 import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
 
-// The callbacks through which a _member_, which handles the log, the disk and the peers, reaches the replica around it.
-// The member calls them while it handles an event, so they must not call it back.
+// A process that calls `replicate` has two layers. The inner one, the _member_, handles the log, the disk and the
+// peers. The outer one, the _replica_, serves the user's calls and compares its state with that of its peers.
+//
+// This file has the callbacks through which the member reaches the replica. The member calls them while it handles an
+// event, so they must not call it back.
 
 /** The parts that run inside the member. */
 export interface InnerParts {
@@ -32,8 +35,8 @@ export interface OuterParts {
 
 const nothing = (): void => undefined
 /**
- * The member reports an operation's outcome to its context. This context is for the `inputs` operation, for which
- * nobody waits, so it ignores all reports.
+ * A log entry is a list of operations. Each is submitted with a _context_, which receives its outcome. Nobody waits for
+ * the `inputs` operation that `preface` adds, so its context ignores the outcome.
  */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
@@ -51,7 +54,8 @@ export function hooksOf(
   // commands their time and random seed.
   const preface = (): { operation: Uint8Array; context: MachineContext } => {
     // `rules` says which features the cluster has turned on. A _lineage_ names the cluster's new history after it has
-    // lost part of the old one, as in a restore from a backup.
+    // lost part of the old one, as in a restore from a backup. On seeing a new name, the state machine skips ahead to
+    // effect IDs that the lost history has not used.
     const { rules } = inner.machine.state
     const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
 

@@ -19,6 +19,8 @@ import { meaningOfDetector, suspicions, type SuspectingLook } from './parts/susp
 export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, SuspectingLook> = {
   title: 'Failure detectors',
   picture: 'detectors',
+  // The table has a row and a column for each member. `firm` and `open` are the legend's words for the two styles of
+  // cell. `note` would explain the cells' annotations, but they have none here.
   table: {
     title: 'What each thinks of the others',
     columns: 'members',
@@ -26,6 +28,7 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
     open: 'suspected',
     note: '',
   },
+  // The headline before anything has happened, with its explanation and its color.
   beginning: {
     phrase: phrase`No member is suspected`,
     why: phrase`The members exchange signs of life. Crash one, or cut it off, and see how long the others trust it.`,
@@ -43,7 +46,8 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
 export const record: Record = recorder(detectorSubject, detectorLens)
 
 function lookOf({ id, state }: ParticipantNode<DetectorProcessState>, members: readonly NodeId[]): SuspectingLook {
-  // Every detector has suspects. Only one that uses heartbeats also has a timeout for each member.
+  // `output` is the detector's state. It has the suspects, and in `heard` an entry for each member that it has heard
+  // from. Only a detector that uses heartbeats also has a timeout for each member.
   const { suspected, heard, timeouts = {} } = state.detection.output as DetectorState & Partial<HeartbeatState>
 
   // The member's row in the table has a cell for each other member that it suspects or has heard from. `isFirm`

@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { matches, type Picture, type PictureProps } from '../pictures/picture.ts'
 import { Banners } from './banners.tsx'
 
+/** The inherited props are passed on to the picture. They include the run (`record`) and the moment to draw (`at`). */
 interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' | 'part'> {
   readonly picture: Picture
   /** A student can switch off rules of the protocol. These were already off when the run was opened. */
@@ -11,7 +12,7 @@ interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' |
   readonly focus: readonly string[]
 }
 
-/** The pixels of a frame's width and height that are not offered to the picture. */
+/** The frame's padding, which the picture cannot use: 8 pixels on each side (`.picture` in playground.css). */
 const frameInset = 16
 
 /**
@@ -32,6 +33,7 @@ export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: Sta
       setSize({
         width: frame.clientWidth - frameInset,
         height: frame.clientHeight - frameInset,
+        // The style sheets switch to their narrow layout at this width.
         isPhone: matchMedia('(max-width: 760px)').matches,
       })
     const observer = new ResizeObserver(measure)

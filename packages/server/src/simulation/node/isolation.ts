@@ -49,12 +49,14 @@ Object.defineProperty(PromiseAlias, Symbol.species, {
  * stack traces.
  */
 function isolatePromises(): void {
-  // The global `Promise` becomes the alias too, so that `promise.constructor === Promise` stays true.
+  // Step 1: make `await` call `then`. `redirectProperty` changes what a simulated process gets when it reads a
+  // property. The global `Promise` becomes the alias too, so that `promise.constructor === Promise` stays true.
   const aliasInUserProcess = (process: Process, original: unknown): unknown =>
     process.isUserProcess && original === NativePromise ? PromiseAlias : original
   redirectProperty(NativePromise.prototype, 'constructor', aliasInUserProcess)
   redirectProperty(globalThis, 'Promise', aliasInUserProcess)
 
+  // Step 2: replace `then` for all callers. `running` knows which simulated process is executing, if any.
   replace(
     NativePromise.prototype,
     'then',

@@ -1,10 +1,14 @@
 import { Call, textOf } from './timeline.ts'
 import type { Note, TimelineEntry } from './timeline.ts'
 
-// A simulation logs its events in a timeline, whose entries are notes and calls. This file turns them into lines of
-// text.
+// A simulation logs its events in a timeline. An entry is either a `Call` that a process has made, or a `Note` about
+// something else, such as a fault. This file turns the entries into lines. An entry's text may be a function that
+// formats it on demand, which `textOf` calls.
 
-/** One line of a printed timeline. It has the fields of a note, and its text has been formatted. */
+/**
+ * One line of a printed timeline. Like a note, it has a time (`at`), the name to print (`source`), and the process that
+ * it concerns (`subject`). Its `importance` decides whether a shortened report keeps it: `routine` lines go first.
+ */
 export interface Line extends Note {
   readonly text: string
   /** The method of a call. Only the line with the call's result has it, so that each call is counted once. */
@@ -45,8 +49,8 @@ export function linesOf(entries: readonly TimelineEntry[]): Line[] {
     }
 
     begun.add(entry)
-    // The request may be served by one of the test's own processes, whose work has lines too. Without a line for the
-    // request's beginning, those lines would appear before the request that caused them.
+    // With `isServedByUser`, one of the test's own processes serves the request, and its work has lines too. Without a
+    // line for the request's beginning, those lines would appear before the request that caused them.
     const endsAtOnce = entries[i + 1] === entry
     const enclosesServersWork = entry.request.isServedByUser === true && !endsAtOnce
     return isSlow(entry) || enclosesServersWork ? beginningLine(entry) : []

@@ -13,9 +13,13 @@ import { idAt, ids, options, type ByzantineBounds } from './byzantine-group.ts'
 import { possibleDecisions, possibleExchanges, type Input, type Peers } from './byzantine-inputs.ts'
 
 // Computes a participant's steps in the model of Ben-Or's Byzantine algorithm, by running the production class on each
-// possible input. An input is either a whole _exchange_ of votes (the reports or the proposals of one round), or other
-// participants' announcements of their decisions. An exchange may include such announcements too, because a decision
-// counts as its sender's vote in all later rounds.
+// possible input.
+//
+// A round has two _exchanges_ of votes. First each participant _reports_ its value, and then it _proposes_ the value
+// that enough of them have reported. From the proposals, it decides a value, adopts one, or tosses a coin.
+//
+// An input is either all votes that complete an exchange, or other participants' announcements of their decisions. An
+// exchange may include such announcements too, because a decision counts as its sender's vote in all later rounds.
 //
 // In a participant's state, `waitsFor` names the exchange that it is in, and `said` has its own votes for each round.
 // `Peers` sums up what the honest participants have sent so far, which determines the possible inputs.
@@ -75,7 +79,8 @@ function nextStates(participant: BenOrState, input: Input): BenOrState[] {
 }
 
 /**
- * Delivers the input. Who sent what does not matter, so the decisions and then the votes get the senders a, b, c, ….
+ * Delivers the input. Who sent what does not matter, so the senders are assigned in order by `idAt`. With one decision
+ * and three votes, the decision comes from a, and the votes from b, c and d.
  */
 function deliver(participant: BenOrState, input: Input, coin: Bit): HandlerResult {
   if (input.type === 'decisions') {

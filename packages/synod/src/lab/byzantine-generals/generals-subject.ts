@@ -2,8 +2,14 @@
 // which relay it to each other in rounds. OM(m) uses oral messages and SM(m) signed ones, where m is the number of
 // traitors that the algorithm tolerates.
 //
-// Each node runs in a wrapper that turns time into rounds. `state.place` is the algorithm's own state inside the
-// wrapper's. The `situations` are coverage goals: things that should happen in at least some of the runs.
+// `lockStepSubject` runs each node in a wrapper that turns time into rounds. It serves other algorithms too, and so has
+// its own names for things:
+//
+// - `settings.sender` is the commander, and `settings.faults` is this run's m.
+// - `state.place` is the algorithm's own state, inside the wrapper's.
+// - `lie` rewrites a loyal message so that it carries another order. Simple traitors do only that, while the `attacks`
+//   are coordinated strategies.
+// - `situations` are coverage goals: things that should happen in at least some of the runs.
 
 import {
   OralMessages,
@@ -44,13 +50,12 @@ export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lock
   codec: oralMessagesCodec,
   // Each run draws its number of generals from this list, so the repeated numbers are more likely.
   sizes: [4, 4, 5, 6, 7, 7, 7, 8],
-  // The highest m for this number of generals. A run's own m is `settings.faults`.
+  // The highest m for this number of generals.
   faultsOf: (generals) => Math.floor((generals - 1) / 3),
   // The orders that a loyal commander may give.
   values: orders,
   make: (env, nodes, settings) =>
     new OralMessages(env, nodes, { commander: settings.sender, traitors: settings.faults, orders: allOrders }),
-  // Simple traitors only replace the order in a message. The `attacks` are coordinated strategies.
   lie: (_env, message, order) => ({ ...message, order }),
   attacks: oralAttacks(allOrders),
   faults: injectedFaults,

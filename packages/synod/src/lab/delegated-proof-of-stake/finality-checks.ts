@@ -35,7 +35,7 @@ export function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, p
     irreversible: entry.irreversible,
   }
 
-  // `electedAt` is the height of the block that elected the current schedule.
+  // Under the rules checked here, `electedAt` equals `term`. Only the rules of earlier releases let them differ.
   if ((entry.electedAt ?? 0) > entry.irreversible) return 'begins a schedule whose election is not irreversible'
   if (!handsOver && next !== undefined && entry.next?.height !== next.height) return 'drops the waiting schedule'
   if (JSON.stringify(found) === JSON.stringify(expected)) return undefined
@@ -61,13 +61,12 @@ function computeFinality(
   const highestWithQuorum = newlyConfirmed.find(({ height }) => isQuorum(producersConfirming(height, countedBlocks)))
   const proposed = highestWithQuorum?.height ?? parent.proposed
 
-  // Stage 2: find the irreversible height. A producer shows that it knows a height to be proposed by making a block at
-  // which that is so. It is then normally locked on that height (see `producersLockedOn`). Earlier blocks store their
-  // proposed height. For the new block, the stored value is under test, so use the one from stage 1.
+  // Stage 2: find the irreversible height, which is the highest on which a quorum is locked (`producersLockedOn`).
+  // That needs the proposed height as of each block. Earlier entries store it, but the value in the new entry is under
+  // test, so the result of stage 1 takes its place.
   const proposedAt = (counted: Entry): number => (counted === entry ? proposed : counted.proposed)
   const isLocked = (height: number): boolean => isQuorum(producersLockedOn(height, countedBlocks, proposedAt))
 
-  // Search downward from the proposed height for one on which a quorum is locked.
   let irreversible = proposed
   while (irreversible > parent.irreversible && !isLocked(irreversible)) irreversible--
 
@@ -102,8 +101,8 @@ function producersLockedOn(
   // Go through the blocks from the oldest to the newest.
   for (const entry of countedBlocks.toReversed()) {
     const { producer, confirmsFrom } = entry.block
-    // The heights that the producer has skipped since its previous block here. They matter only if there are any, and
-    // if they reach `height`.
+    // The producer has skipped the heights from `gapStart` to `gapEnd` since its previous block here. That counts if
+    // the range is not empty (gapEnd ≥ gapStart), and reaches the height in question (gapEnd ≥ height).
     const gapStart = (confirmedUpTo.get(producer) ?? 0) + 1
     const gapEnd = confirmsFrom - 1
     if (gapEnd >= Math.max(height, gapStart)) withGap.add(producer)

@@ -83,14 +83,18 @@ export class ObservedRaft
     if (isNewVote) this.durableVotes.push({ term, vote })
   }
 
-  /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
+  /**
+   * Creates the engine for a new start. `durableCount` returns how many of its records are durable. From then on:
+   *
+   * 1. The member restores the engine from its journal.
+   * 2. Just before the engine starts, `onStart` gives the base class a copy of that state, as the first `durable`.
+   * 3. The environment reports each new record to the base class, which adds it to `durable` once it is synced.
+   */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Raft {
-    // The base class computes `durable` from two things. One is a copy of the state that the engine has recovered.
     const onStart = ({ state }: Raft): void => {
       const recoveredFromDisk = durablePart(state)
       this.started(state, recoveredFromDisk, durableCount)
     }
-    // The other is each record that the engine persists from then on.
     const envThatReportsRecords = this.recording(env)
     return new StartedRaft(envThatReportsRecords, this.options, onStart)
   }

@@ -30,9 +30,8 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
     const { term, index } = lastPosition(state)
     return [term, index]
   },
-  // The term and index of the member's last committed entry. The invariants compare it with `latest`, to tell when a
-  // forgotten vote has become harmless. For example, suppose that no log went beyond term 3, index 8 when a repair
-  // began, and that index 9 is committed later. Every candidate from before the repair then has an outdated log, and
-  // cannot win.
+  // The term and index of the member's last committed entry. A candidate whose `latest` is below this cannot win, so a
+  // forgotten vote for it is harmless. For example, a log that ends at index 8 of term 3 is outdated once index 9 of
+  // that term is committed.
   latestDecided: (state) => [termAt(state, state.commitIndex) ?? 0, state.commitIndex],
 }

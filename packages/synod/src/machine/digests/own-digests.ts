@@ -23,8 +23,9 @@ interface Work {
 }
 
 /**
- * From cluster level 2 on, the rule `comparisonOnRequest` is in force. Scheduled digests then stop after this many
- * commands, by which time most bugs have shown up. Later digests follow only a request or a migration.
+ * Scheduled digests stop after this many commands, by which time most bugs have shown up. Later digests follow only a
+ * request or a migration. This is the rule `comparisonOnRequest`. It is in force once the cluster's _level_, which says
+ * what features all members support, has reached 2.
  */
 const earlyCommands = 1000
 
@@ -75,7 +76,7 @@ export class OwnDigests {
     const { state } = this
     const isAfterMigration = index === state.lastMigrationIndex
     const isRequested = index === this.requestedIndex
-    // A request can be served only if this member's code supports the state's version.
+    // The user's state machine has versions. A request is served only if this member's code can run the current one.
     const servesRequest = isRequested && state.isSupported
     const isScheduled = this.advanceSchedule()
     if (!isScheduled && !isAfterMigration && !servesRequest) return

@@ -3,7 +3,8 @@
  * command wrote, requested and returned. This file applies runs, on every member.
  *
  * A run's writes are valid only for the state on which its command ran. So each state has a unique number, its _stamp_.
- * A run names the stamp that it needs (`basis`), and the one that it leaves (`stamp`).
+ * A run names the stamp that it needs (`basis`), and the one that it leaves (`stamp`). It also names the `version` of
+ * the user's machine in which the command ran.
  *
  * @module
  */
@@ -67,6 +68,7 @@ export class RunApplier {
     const commandText = ''
     // `once` calls the function, and stores its outcome for later attempts of the call.
     const outcome = this.state.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
+    // If the caller waits at this member, this is how it gets the outcome.
     this.parts.observer?.concluded?.(subject, outcome)
   }
 
@@ -86,6 +88,7 @@ export class RunApplier {
     if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
     if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
 
+    // The replay sees the same time and the same random numbers as the command did on the leader.
     const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
     const place = { index: entry.index, version: this.state.version }
     // The storage reads the current command's flags from `inForce`. A run gets the default ones.
@@ -98,7 +101,7 @@ export class RunApplier {
     if (failure !== undefined) return failure
 
     // The replay is accepted. The command itself may still have thrown on the leader, which the run records. If not,
-    // commit the writes, together with the effects and whatever else the command has requested.
+    // commit the writes, together with the command's effects, and its timers and events (`requested`).
     const outcome = parseOutcome(run.outcome)
     if (outcome.type === 'thrown') this.state.storage.rollback()
     else this.runner.commit(run.time, run.effects.map(decodeValue), run.requested)

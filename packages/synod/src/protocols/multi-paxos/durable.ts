@@ -9,16 +9,14 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // A running member applies each record that it writes with `fold`. At startup, the host passes each readable record to
 // `restore`, and calls `loseRecords` for each unreadable part of the journal. `connectLogToSnapshot` comes last.
 //
-// - A _slot_ is a position in the log. The slots up to `state.compacted` have been dropped from it.
-// - `state.memberships` lists the memberships that still matter, oldest first, each with its slot (`index`).
-// - Every record carries the promised ballot and the last decided slot. A `hard` record carries nothing else.
-// - `state.claimed` is the last decided slot according to the records. `state.decided` is how far the running member
-//   has decided. It may be ahead of `claimed`, and is still 0 while the journal is being read.
-// - The journal consists of segments, and old segments are deleted. So each segment begins with a `checkpoint` record,
-//   which has all persistent state except the log.
-// - A member that has lost records is _under repair_ until it has recovered them from its peers. `state.repair` is set
-//   meanwhile. Its field `through` is the last slot in which the member may have accepted a value, and `members` lists
-//   the peers to ask. `repairing` records save the progress, and a `repaired` record ends the repair.
+// A _slot_ is a position in the log. The state tracks three of them:
+//
+// - `compacted`: the slots up to here have been dropped from the log.
+// - `claimed`: the last decided slot according to the records. Every record carries one, along with the promise.
+// - `decided`: how far the running member has decided. It may be ahead of `claimed`, and is 0 during startup.
+//
+// A member that has lost records is _under repair_ until it has recovered them from its peers. Meanwhile,
+// `state.repair` has the last slot in which it may have accepted a value (`through`), and the peers to ask (`members`).
 
 /** A repair in which no peer has been asked yet. The fields that this file never sets track the peers' responses. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
@@ -28,6 +26,7 @@ export function fold(state: MultiPaxosState, record: Durable): void {
   state.promised = highest(state.promised, record.promised)
 
   switch (record.type) {
+    // This record has only the promise and the decided slot.
     case 'hard':
       break
     case 'accepted':
@@ -39,6 +38,7 @@ export function fold(state: MultiPaxosState, record: Durable): void {
     case 'checkpoint':
       foldCheckpoint(state, record)
       break
+    // This record saves the progress of a repair.
     case 'repairing':
       state.repair = record.repair
       break
@@ -61,6 +61,7 @@ function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRec
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (through > state.compacted) compactThrough(state, through)
 
+  // `memberships` lists those that still matter, oldest first, each with the slot in which it was chosen (`index`).
   const { memberships, decided } = state
   if (snapshot.index > decided) {
     // A snapshot is ahead of the decisions if it came from a peer, or if the journal is being replayed. Its membership
@@ -69,7 +70,7 @@ function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRec
     state.memberships = [{ index: snapshot.index, membership: snapshot.membership }, ...later]
   }
 
-  // Drop the memberships that no remaining slot needs. The last two from the compacted slots must stay, because a
+  // Drop the oldest membership for as long as the third one is in a compacted slot too. Two must stay, because a
   // membership takes effect only some slots after it was chosen. For example, take memberships from slots 10, 20 and
   // 30, and a log that is compacted through 30. Slot 31 may still use the one from slot 20, so only the first can go.
   while ((state.memberships[2]?.index ?? Infinity) <= through) state.memberships.shift()
@@ -77,7 +78,10 @@ function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRec
   if (state.repair === undefined) state.claimed = Math.max(state.claimed, snapshot.index)
 }
 
-/** Applies the record that begins a segment. */
+/**
+ * Applies a `checkpoint` record. The journal consists of segments, and old ones are deleted. So each segment begins
+ * with a checkpoint, which repeats all persistent state except the log.
+ */
 function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): void {
   // `last` was the last slot of the log when the checkpoint was written.
   const { last, snapshot, memberships, repair } = checkpoint

@@ -5,26 +5,29 @@ import { primaryOf } from './quorums.ts'
 import { graceIntervals, mayResend, resendRequest, transferIntervals, distanceIntervals } from './slow-links.ts'
 import type { Waiting } from './state.ts'
 
-// A backup replaces a primary that leaves a request waiting. But a faulty member could send its request to the backups
-// only, to get an honest primary replaced. A backup therefore forwards a delayed request to the primary (§4.1 of the
-// PBFT paper), and blames the primary only for the time since then, or since it saw the request ordered.
+// In PBFT, the _primary_ orders the requests, and the other replicas are its _backups_. They replace a primary that
+// leaves a request waiting. But a faulty member could send its request to the backups only, to get an honest primary
+// replaced. So a backup forwards a delayed request (§4.1 of the PBFT paper), and blames the primary only from then on.
 //
-// `state.waiting` has one unexecuted request for each member, which is called the request's _origin_. While another
-// member's request waits, a backup takes three steps. Each step has its own age, counted in status intervals (the
-// period of the replica's main timer):
+// `state.waiting` has one unexecuted request for each member, the request's _origin_. A request has three ages, counted
+// in status intervals (the period of the replica's main timer):
+//
+// - `age` counts from its arrival, or from the start of the view if that is later.
+// - `ageOfOrigin` is the same, except that our own request also counts the time behind our earlier ones.
+// - `ageAtPrimary` is undefined until the primary is known to have the request, or was sent a copy.
+//
+// While another member's request waits, a backup takes three steps. The _grace period_ allows for slow networks.
 //
 // 1. Once `ageOfOrigin` exceeds a short delay, the backup forwards the request to the primary, if the link is not busy.
-// 2. Once `age` reaches `ageMin` plus a grace period for slow networks, the request is _late_. If the primary has not
-//    been sent a copy yet, it now gets one even over a busy link.
+// 2. Once `age` reaches `ageMin` plus the grace period, the request is _late_. If the primary has not been sent a copy
+//    yet, it now gets one even over a busy link.
 // 3. Once `ageAtPrimary` exceeds the grace period too, the request is _overdue_, and the view-change timer may start.
 //
-// The first two ages count from the request's arrival, or from the start of the view if that is later. They differ only
-// for our own request, where `ageOfOrigin` includes the time that it was queued behind our earlier ones. `ageAtPrimary`
-// is undefined until the primary is known to have the request, or was sent a copy.
+// For example, with a grace period of 2 (a 125 kB request between nearby replicas), the steps come in these intervals:
 //
-// For example, between nearby replicas and with the default options, a 125 kB request has a grace period of 2. It is
-// forwarded in interval 2, and is late and overdue in interval 4. If the link is busy, it is not forwarded until it is
-// late, in interval 4, and so is overdue only in interval 6.
+//                  forwarded   late   overdue
+//     idle link    2           4      4
+//     busy link    4           4      6
 
 /**
  * No step is taken for a request that is younger than this. A request may arrive just before an interval ends, so an

@@ -8,7 +8,9 @@ import { newestVersionOf } from '../upgrade/versions.ts'
 
 interface HintsParts {
   readonly member: Pick<LocalMember, 'self' | 'status'>
+  /** The replicated state. Its `version` is the version of the user's machine that the cluster runs now. */
   readonly machine: Pick<MachineState, 'version' | 'recorder'>
+  /** The user's code on this member: the `versions` that it supports, oldest first, and a checksum of each (`sums`). */
   readonly code: MachineCode
   readonly runtime: string
   readonly isByzantine: boolean
@@ -70,6 +72,7 @@ export class Hints {
     return `that this member has ${ownLibrary}, but ${others.join(' and ')}: use one version on all members`
   }
 
+  /** A _deployment_ is in progress while some member has code for a newer version than the cluster has switched to. */
   private deploymentCause(): string | undefined {
     const { member, machine, code } = this.parts
     const newest = Math.max(code.versions.at(-1) ?? 0, newestVersionOf(member.status.membership))

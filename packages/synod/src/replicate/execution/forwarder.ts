@@ -35,10 +35,12 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-
  * With `execution: 'leader'`, only the leader runs commands. The forwarder sends this member's commands to the leader's
  * `Intake`, and waits until their outcomes arrive through the log.
  *
- * Each sending of a command is an _attempt_. An attempt may lead to an outcome, be refused by the leader, or get no
- * response at all. So `review` sends the command again after a pause, and to each new leader. The command fails as
- * `Rejected`, which promises that it is never applied, only if all of its attempts were refused. The `Outbox` adds each
- * attempt to `call.attempts`, and a refusal removes it, so that list has the attempts that may still be applied.
+ * A `Call` tracks one command until then. Each sending of the command is an _attempt_, which may lead to an outcome, be
+ * refused by the leader, or get no response. So `review` sends the command again after a pause, and to each new leader.
+ *
+ * `call.attempts` lists the attempts that may still be applied: the `Outbox`, which does the sending, adds each one,
+ * and a refusal removes it. A command can fail as `Rejected`, which promises that it is never applied, only while that
+ * list is empty.
  *
  * A leader is _lost_ to a call if it was replaced without refusing the call. The command itself may have crashed it, so
  * a call that has lost too many leaders is abandoned.
@@ -117,8 +119,9 @@ export class Forwarder {
 
     this.calls.delete(identity)
 
-    // An expired session means that this attempt was not applied. But if there were several attempts, another one may
-    // have been applied before the session expired, so the outcome is unknown.
+    // A member numbers its commands within a _session_, which remembers their outcomes. If the session has expired,
+    // this attempt was not applied, and `applied(undefined)` lets the command be sent again in a new session. But after
+    // several attempts, another one may have been applied before the session expired, so the outcome is unknown.
     if (outcome === undefined && call.attempts.length > 1) call.sent.failed(sessionExpired())
     else call.sent.applied(outcome, identity.session)
   }

@@ -3,7 +3,10 @@ import type { EffectOf, Machine, StorageMachine } from '../../machine/index.ts'
 import type { Perform } from '../../replicate/leader/effects.ts'
 import type { SystemLimits } from '../../machine/index.ts'
 
-/** The state machine and the cluster that `SimulatedReplicas` runs. */
+/**
+ * The state machine and the cluster that `SimulatedReplicas` runs. `Piece` is the type of the values into which the
+ * machine's `snapshot` splits its state. An `Effect` is an action on the outside world that a command requests.
+ */
 export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect = never> {
   /** The state machine to test. It may be of any kind that `replicate` accepts. */
   readonly machine: Machine<State, Command, Result, Piece> | StorageMachine<State, Command, Result, Effect>
@@ -11,9 +14,9 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly upgradeFrom?: Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
   /** Performs the state machine's effects, as in `replicate`. */
   readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
-  /** As in `replicate`, in simulated milliseconds. */
+  /** How long a call of `perform` may take, in simulated milliseconds. */
   readonly effectTimeout?: number
-  /** As in `replicate`, in simulated milliseconds. */
+  /** How long idempotency keys are remembered, in simulated milliseconds. */
   readonly keyRetention?: number
   /** The consensus engine. Default: `raft`. */
   readonly engine?: EngineName
@@ -21,7 +24,7 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly members?: readonly string[]
   /** Set this to false to disable random crashes and partitions. Default: true. */
   readonly disturbances?: boolean
-  /** @internal The members that start with the option `holdUpgrade`, which postpones the switch to a new version. */
+  /** @internal The members that start with the option `holdUpgrade`, which keeps a Synod upgrade reversible. */
   readonly holding?: ReadonlySet<string>
   /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
