@@ -46,8 +46,8 @@ export const writtenAnswerMax: number = 16 * 1024
 
 /**
  * Remembers which commands were applied, so that a retried command gets the same response instead of being applied
- * again (§6.3 of Ongaro's thesis on Raft). An expired session applies nothing, since it can no longer tell a retry from
- * a new command.
+ * again (§6.3 of Ongaro's thesis on Raft). An expired session applies nothing, since it can no longer tell a retry
+ * from a new command.
  */
 export class Sessions {
   /** Ordered from least to most recently used. */
@@ -177,17 +177,22 @@ function writtenSession(number: number, { member, opening, lowest, outcomes }: S
   }
 }
 
-/** Replaces an answer that a snapshot cannot keep with `forgotten`. */
+/**
+ * Returns an outcome as a snapshot stores it. The _answer_ is what the command has returned. If a snapshot cannot keep
+ * it, the outcome becomes `forgotten`, which tells a retry only that the command was applied.
+ *
+ *     the answer is                                       it is written
+ *     short, and plain JSON                               without the flag `strict`
+ *     undefined, or short with values such as a `Map`     unchanged if it has that flag, and else as `forgotten`
+ *     longer than `writtenAnswerMax`                      as `forgotten`
+ */
 function writtenOutcome(outcome: Outcome): Outcome {
   if (outcome.type !== 'answer') return outcome
 
-  // The flag `strict` says that the answer may contain values beyond JSON, such as a `Map`. Only commands in the format
-  // of the earliest releases lack it.
+  // Only commands in the format of the earliest releases lack the flag.
   const { type, answer, strict: mayBeBeyondJson = false } = outcome
-  // A short JSON answer is always kept, and is written without the flag.
   if (isShortPlain(answer, writtenAnswerMax)) return { type, answer }
 
-  // Any other answer needs the flag. It is kept if it is undefined or short.
   const isKept = mayBeBeyondJson && (answer === undefined || isShortValue(answer, writtenAnswerMax))
   return isKept ? outcome : { type: 'forgotten' }
 }

@@ -88,6 +88,9 @@ export interface SentFrame {
  * - A frame travels on one of three channels: `urgent` for votes and heartbeats, `bulk` for entries, or `snapshot`.
  * - A bottleneck is a link, disk or state machine that is slow by design. Unlike a fault, it is not a passing event.
  * - The `ports` are the interfaces through which a process uses its disk, clock and network.
+ * - A turn is the handling of one event. A process may put off work until the end of the turn, by asking for a call of
+ *   its `flush` method. The node's `turnAsked` records that request.
+ * - A node handles no event before the time `busyUntil`. Events that arrive earlier are queued in its `waiting` list.
  *
  * Every event of a process goes through `deliver`, which runs it at once or queues it while the node is busy. `enter`
  * and `act` are shorthands that create the event from a function.
@@ -135,6 +138,7 @@ export class World<Simulated extends SimulatedNode> {
       isCut: (link) => this.isLinkCut(link),
       // A handshake travels like a frame of 0 bytes: through the bottleneck, and then with the link's random latency.
       arrivalTime: (sender, link) => this.transmit(sender, link, 0) + link.latency(),
+      // In the trace, a step of a handshake has the same kind as a start, and the sender's number as its detail.
       runAt: (node, life, sender, action) => this.enter(node, life, traced.start, sender.number, action),
     })
     for (const id of options.nodes) this.add(id)
@@ -263,6 +267,7 @@ export class World<Simulated extends SimulatedNode> {
         this.handshakes.connect(other, id)
       }
     })
+    // The start has not gone through `deliver`, so its turn must be ended here.
     this.eventLoop.endTurn(node, life)
   }
 
@@ -411,7 +416,6 @@ export class World<Simulated extends SimulatedNode> {
       checksum: crc32,
       random: () => random(stream),
       clock: node.clock,
-      // The process asks for a call of its `flush` method at the end of the current event.
       endOfTurn: () => {
         node.turnAsked = node.lives(life)
       },

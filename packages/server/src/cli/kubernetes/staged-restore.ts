@@ -18,6 +18,8 @@ import type { Volume } from './volume.ts'
 // directory, and has named the new cluster in the pods' shared ConfigMap. When that pod restarts, it turns the copy
 // into its data directory. The command cannot do so itself, because only the pod's main process has all the member's
 // settings.
+//
+// `Pod` is this pod, `Volume` is its data directory, and `Restore` is the ConfigMap's entry with the new cluster's ID.
 
 export function stagingFolder({ directory }: Volume): string {
   return `${directory}.restore`
@@ -37,6 +39,7 @@ export async function finishRestore(pod: Pod, volume: Volume, restore: Restore, 
   const installedCluster = await attempt(volume.cluster())
   if (installedCluster !== restore.cluster) {
     await checkOldClusterHasStopped(pod)
+    // This renames the old data directory, because it may be all that is left of its cluster.
     await volume.setAside(log)
     await volume.withCommandErrors(async () => installSnapshot(file, pod, volume, restore, log))
   }
@@ -52,6 +55,7 @@ export async function finishRestore(pod: Pod, volume: Volume, restore: Restore, 
  * one Service, so the old and the new cluster must never accept writes at the same time.
  */
 async function checkOldClusterHasStopped(pod: Pod): Promise<void> {
+  // Pods are identified by their numbers in the StatefulSet, and `replicas` says how many there are.
   const others = pod.others(await pod.replicas())
   // The other pods can report their membership only while they have a quorum.
   const membership = await attempt(pod.membership(others))
@@ -68,7 +72,8 @@ async function installSnapshot(file: string, pod: Pod, volume: Volume, restore: 
 
   // `bump` is added to the snapshot's revision. The revisions before the new one then count as compacted.
   const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: bump, markCompacted: bump > 0 })
-  // These are the settings for a new cluster without other pods. The cluster's ID also serves as its token.
+  // These are the settings for a new cluster without other pods. The second argument is the token that distinguishes a
+  // new cluster from earlier ones (`--initial-cluster-token`), for which the cluster's ID will do.
   const config = resolveConfig(pod.startOptions([], cluster))
   const { self, membership } = initialMemberIdentity(config)
   await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })

@@ -5,9 +5,12 @@ import { environmentName } from '../options.ts'
 import { checkUnsupported, convertedValue, settingsIn } from './etcd-flag-values.ts'
 import { etcdFlags } from './etcd-flags.ts'
 
-// Applies the tables in etcd-flags.ts to a command line that commander, our parser, has read. They give each etcd flag
-// that Synod lacks a "treatment". An alias (`sameAs`) passes its value on to Synod's flag. Any other flag is
-// unsupported, and its value is only checked.
+// Handles the flags that etcd has and Synod lacks, on a command line that commander, our parser, has read. The table
+// `etcdFlags` gives each of them a "treatment":
+//
+// - An alias (`sameAs`) passes its value on to one of Synod's flags.
+// - An unsupported flag has no effect. Its value is accepted, ignored with a warning, or refused.
+// - `--feature-gates` has a list such as `A=true,B=false`. Each gate in it is an alias or unsupported, like a flag.
 
 /** Adds etcd's flags as hidden options, which the environment and the configuration file can also set. */
 export function addEtcdFlags(command: Command): Command {
@@ -35,6 +38,7 @@ export function takeEtcdFlags(command: Command): string[] {
 
     // A flag without a value stands for true.
     const text = typeof given === 'string' ? given : 'true'
+    // An ordinary flag is a single setting. `--feature-gates` has one for each gate.
     for (const setting of settingsIn(flag, treatment, text)) {
       if ('sameAs' in setting.treatment) {
         const value = convertedValue(setting.treatment, setting)

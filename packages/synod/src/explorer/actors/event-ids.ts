@@ -1,6 +1,7 @@
 /**
- * How an `ActorSpace` encodes an event as one integer. The lowest two bits hold the kind of event. The other bits hold
- * the ID of its subject, which is a local event for `local`, and an envelope for the other kinds.
+ * The model checker encodes an event as one integer. The lowest two bits hold its kind, and the other bits its
+ * _subject_. For `local`, that is the ID of what happens at the node. For the other kinds, it is the ID of the message
+ * in flight. For example, the loss of message 5 is 4 × 5 + 1 = 21.
  */
 export const eventKind = {
   delivery: 0,
@@ -19,7 +20,6 @@ export function kindOf(event: number): number {
   return event & 3
 }
 
-/** Returns the ID of the event's envelope or local event. */
 export function subjectOf(event: number): number {
   return event >>> 2
 }

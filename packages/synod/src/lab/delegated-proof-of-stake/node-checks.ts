@@ -9,7 +9,10 @@ import { producersKeepPromises } from './promise-checks.ts'
 //
 // - Each node votes for the producers that it wants. Such a vote is a `Choice`, and is numbered with `sequence`.
 // - The elected producers (the `schedule`) take turns, one time slot each. A _round_ is one turn of each of them.
-// - By signing a block, a producer takes a _lock_, which limits the branches on which it may build later.
+// - A branch has a _term_, which numbers the schedules that it has had. It also has a _proposed_ height, which more
+//   than two thirds of the producers have confirmed.
+// - By signing a block, a producer takes a _lock_ on those two numbers. With the lock (2, 10), it builds only on a
+//   branch of a later term, or on one of term 2 whose proposed height is at least 10.
 // - A node's _head_ is the last block of its chain.
 
 /** Returns the invariants. The Byzantine nodes, `liars`, are exempt from those that concern signing. */
@@ -57,7 +60,7 @@ function remembersVote({ choices }: DelegatedProofOfStakeState, { holder, sequen
  *
  * - The block itself, and that its slot is used up (`producedSlots`).
  * - That it has produced a block at this height or a greater one (`produced.height`).
- * - A lock that is at least as high as the block's. A lock is a pair of a term and a height, compared in that order.
+ * - A lock (`lockedTerm`, `locked`) that is at least as high as the one that it took by signing the block (`lockOf`).
  */
 function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): boolean {
   const entry = durable.tree.entries[block.id]

@@ -95,15 +95,16 @@ const dRemoved = [
 ]
 
 /**
- * b is repairing its damaged disk, and asks its peers what they have promised. All but d respond, and b waits for d
- * until it gives up.
+ * b has lost a record, and may have forgotten a promise. To repair that, it asks its peers what they have promised, and
+ * asks again whenever its `repair` timer fires. All but d respond. In the end b gives up on d, and instead demands a
+ * ballot that is higher than any that it can have promised.
  */
 const bGivesUpOnD = [
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
-  // The repair's remaining messages, `askPromise` and `tellPromise`, are lost.
+  // The repair's remaining messages are lost. `Promise"` matches the end of both `"askPromise"` and `"tellPromise"`.
   { each: [' is lost', 'Promise"'] },
 ]
 
@@ -117,6 +118,9 @@ const announcements: Words = [' receives ', '"proposals":[],"round":1,']
 /**
  * `--begin N` selects one of these, counting from 1. The model's other bounds must turn `canvass` on, and allow at
  * least one round of heartbeats.
+ *
+ * `fires` and `timeouts` name these timers: `election` starts a canvass, `heartbeat` makes a leader send heartbeats,
+ * `lease` ends a follower's trust in a silent leader, and `learn` repeats a request for missed slots.
  */
 export const beginnings: readonly Beginning[] = [
   // --begin 1

@@ -9,7 +9,10 @@ import { SavedStates } from './saved-state.ts'
 import { ServedSnapshots } from './served-snapshots.ts'
 import { SnapshotFiles, snapshotName } from './snapshot-files.ts'
 
-/** The parts of a member that are needed to store, take, serve and fetch snapshots. The engine is not among them. */
+/**
+ * The parts of a member that are needed to store, take, serve and fetch snapshots. `machine` is its state machine, and
+ * `transmit` sends a message to a peer. The consensus engine is not among them.
+ */
 export interface SnapshotHost extends Pick<
   MemberCore,
   'machine' | 'faultModel' | 'digests' | 'transmit' | 'diskFailed' | 'halt'
@@ -53,6 +56,7 @@ export class SnapshotStore {
     // `digests` is set in a Byzantine cluster. Its members identify a snapshot by a hash of the whole state, so they
     // cannot use incremental snapshots.
     this.saved = new SavedStates(digests === undefined ? machine.increments : undefined)
+    // A snapshot is kept while a peer fetches it. A Byzantine peer could do that forever, so it gets a time limit.
     this.served = new ServedSnapshots(faultModel.isByzantine)
   }
 
@@ -93,6 +97,7 @@ export class SnapshotStore {
    */
   load(snapshot: SnapshotId, done: (outcome: SnapshotId | Malformed | DiskError) => void): void {
     const { ports, machine } = this.core
+    // A machine whose own files have reached the snapshot has nothing to load.
     if (this.storedIndex >= snapshot.index) {
       this.adoptStored(snapshot, done)
       return

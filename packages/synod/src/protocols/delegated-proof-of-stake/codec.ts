@@ -11,11 +11,13 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
   // the messages that all blockchains share.
   {
     ...exchangeForms(blocks),
+    // A stakeholder's signed vote for the nodes that are to produce blocks.
     choice: {
       number: 6,
       write: ({ choice }, out) => writeChoice(choice, out),
       read: (input) => ({ type: 'choice', choice: readChoice(input) }),
     },
+    // The time slot from which the sender follows the election rules of release 0.2.0. The earlier rules were unsafe.
     rules: {
       number: 7,
       write: ({ safeElectionsFrom }, out) => out.u53(safeElectionsFrom),
@@ -25,16 +27,19 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
   // The journal records, which are numbered separately. Here `blockForms` has the shared ones.
   {
     ...blockForms(blocks),
+    // This node has produced the block.
     produced: {
       number: 3,
       write: ({ block }, out) => blocks.write(block, out),
       read: (input) => ({ type: 'produced', block: blocks.read(input) }),
     },
+    // Evidence that a producer has signed two conflicting blocks.
     caught: {
       number: 4,
       write: ({ equivocation }, out) => writeEquivocation(equivocation, out),
       read: (input) => ({ type: 'caught', equivocation: readEquivocation(input) }),
     },
+    // This node has cast the vote.
     voted: {
       number: 5,
       write: ({ choice }, out) => writeChoice(choice, out),

@@ -39,8 +39,8 @@ import type { Progress } from './state.ts'
 // - `state.open[slot]` has the members that have `accepted` the value, and the round in which it was last `sent`.
 // - `state.progress[member]` has the highest slot that the member has `accepted`, and the last `round` that it echoed.
 //
-// These rounds number the heartbeats, and have nothing to do with ballots. Each request carries `state.round`, and its
-// response echoes that number. The leader's ballot is `state.promised`.
+// These rounds have nothing to do with ballots. `state.round` grows with each heartbeat and each batch of reads. Every
+// request carries it, and the response echoes it. The leader's ballot is `state.promised`.
 //
 // `env` is the host, the program that runs this protocol. `env.send` holds a message back until the records written
 // before it are on disk, and `env.sendAhead` sends at once.
@@ -284,8 +284,9 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
 
   beginHeartbeatRound(paxos)
 
-  // Retry whatever else may be stuck: missing promises, required proposals, and the leader's own report of its
-  // decisions during a membership change.
+  // Retry whatever else may be stuck. `prepareRest` asks for the promises that are still missing, which may be needed
+  // for a quorum of new voters. A membership change also waits for the voters to report their decisions, and
+  // `reportDecided` sends the leader's own report to itself.
   prepareRest(paxos)
   proposeRequiredValues(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
@@ -335,8 +336,9 @@ function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): 
   // then lose messages at any time, so an early copy is worth its cost.
   if (paxos.env.backlog === undefined) return false
 
-  // The follower's latest response is to the heartbeat `round`. That proves nothing if the heartbeat has overtaken
-  // queued values, and this value may be among them, because the follower has accepted only earlier slots.
+  // The follower's latest response is to the heartbeat `round`. The heartbeats up to `overtakingRound` may have arrived
+  // before values that were queued on the link, so a response to them does not show a loss. This value may still be in
+  // that queue, unless the follower has accepted its slot or a later one.
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
   if (round <= overtakingRound && slot > accepted) return true
 
@@ -483,7 +485,7 @@ function noClientWaits({ state }: MultiPaxosContext, to: NodeId, told: Index): b
   return true
 }
 
-/** Proposes a new membership, and returns its slot. */
+/** Proposes a new membership, and returns its slot. `changedAt` remembers the slot of the latest such proposal. */
 export function proposeMembership(paxos: MultiPaxosContext, membership: Membership): Index {
   const { state } = paxos
   const slot = proposeNew(paxos, { term: state.promised.round, membership })

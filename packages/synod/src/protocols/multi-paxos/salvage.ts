@@ -15,9 +15,11 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   const base = positionOf(state.snapshot)
   const slots = state.log.slice(base.index - state.compacted)
 
-  // The list has a place for each slot. That place holds undefined if there is nothing to apply: the slot has a no-op,
-  // or a _void_ command. A command is void if it follows a value of a later term. Its member may have taken it for lost
-  // on seeing that value, and submitted it again, so applying this copy could run the command twice.
+  // The list has a place for each slot. That place holds undefined if the slot has a no-op, or a _void_ command.
+  //
+  // A value's `term` is the ballot round in which it was first proposed, and a command is void if it follows a value of
+  // a later term. Suppose that slot 5 has a value of term 3, and slot 6 a command of term 2. On seeing slot 5, the
+  // command's member may have taken it for lost, and submitted it again. Applying slot 6 could then run it twice.
   const commands: (Command | undefined)[] = []
   let highestTerm = base.term
   for (const accepted of slots) {
@@ -27,6 +29,7 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   }
 
   const valuesAfterGap = slots.slice(commands.length).filter((accepted) => accepted !== undefined)
+  // `claimed` is the last slot that the journal records as decided. The commands after it may never have been chosen.
   const decidedInJournal = state.claimed
   return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length }
 }

@@ -10,6 +10,10 @@ export type ProofOfStakeNode = WatchedChain<ProofOfStakeState>
 /**
  * Accountable safety (Buterin and Griffith, theorem 1). Nodes finalize conflicting blocks only if enough stake has
  * either broken the rules, and can be confiscated ("slashed"), or has been lost for not voting ("leaked").
+ *
+ * `isExplained` tests for "enough": 3 * guilty + 2 * leaked >= total. Each of the two branches needs votes from two
+ * thirds of the stake that has not leaked there, which adds up to 2/3 * (2 * total - leaked). Only the guilty vote on
+ * both, so at most total + guilty is available. Rearranging gives the test. Without a leak, a third must be guilty.
  */
 function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStakeNode> {
   return {
@@ -18,7 +22,7 @@ function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStake
     precondition: (_, nodes) => nodes.filter(({ state }) => state.decided.length > 0).length > 1,
     watch: () => {
       // `watch` runs once per run, and the function that it returns runs after each event at a node. A conflict is a
-      // pair of finalized blocks with the same parent. It "is explained" if 3 × guilty + 2 × leaked ≥ total stake.
+      // pair of finalized blocks with the same parent.
       const conflictsOf = watchConflicts(options)
       return (node) => {
         const conflict = conflictsOf(node).find((candidate) => !isExplained(candidate))

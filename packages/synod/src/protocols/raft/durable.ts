@@ -32,6 +32,7 @@ import { initialState, type RaftState } from './state.ts'
 //
 // `state.log` holds the entries after the position `state.compacted`. A record _attaches_ if the log has the entry, by
 // index and term, that the record continues from. Every record also has the _hard state_: the term and the vote.
+// `state.memberships` lists the membership at the start of the log and each later one, with their log indexes.
 
 // Applying records to an intact state
 
@@ -76,9 +77,9 @@ function applyEntries(state: RaftState, { prevIndex, prevTerm, entries }: Entrie
     //
     // The head's memberships may all be later than these entries. The membership at `prevIndex` is then unknown. Index
     // 0 marks that, until `adoptSnapshotMembership` takes the membership from the snapshot.
-    const isKnown = state.memberships.some((placed) => placed.index <= prevIndex)
-    const placed = { index: isKnown ? prevIndex : 0, membership: membershipAt(state, prevIndex) }
-    beginAfter(state, { index: prevIndex, term: prevTerm }, placed)
+    const isMembershipKnown = state.memberships.some((placed) => placed.index <= prevIndex)
+    const firstMembership = { index: isMembershipKnown ? prevIndex : 0, membership: membershipAt(state, prevIndex) }
+    beginAfter(state, { index: prevIndex, term: prevTerm }, firstMembership)
   } else {
     truncateAfter(state, prevIndex)
   }
@@ -244,7 +245,10 @@ function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
   else if (!isFirstHead && repair !== undefined) restoreHeadAfterGap(state, record, repair)
 }
 
-/** The member had lost records when it wrote this head. So the head proves nothing, and that repair continues. */
+/**
+ * The member wrote this head in the middle of the repair `recorded`. Its log was incomplete then, so the head cannot
+ * prove that nothing is missing, and that repair continues.
+ */
 function restoreHeadFromRepair(state: RaftState, record: CheckpointRecord, recorded: Repair): void {
   const { last } = record
   // Compacted entries are never truncated. If the head's log ends before them, the member had lost its snapshot and
@@ -279,8 +283,9 @@ function restoreRepairing(state: RaftState, recorded: Repair): void {
 }
 
 /**
- * The log was complete when this record was written. If the readable entries no longer reach that far, they were lost
- * afterwards, and a new repair must recover exactly that much.
+ * A `repaired` record says that a repair has ended, with a complete log up to `last`. Applying it clears
+ * `state.repair`. If the readable entries no longer reach `last`, they were lost afterwards, and a new repair must
+ * recover them.
  */
 function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' }): void {
   const { repair } = state
@@ -302,8 +307,10 @@ function withKnownLength(repair: Repair, index: Index): Repair {
 // Damage that the host reports
 
 /**
- * Called when part of the journal is unreadable. Later records may show what it contained. The fields `term`,
- * `awaiting` and `told` are for the later exchange with the peers, and start empty. `committed` is unused.
+ * Called when part of the journal is unreadable. Later records may show what it contained.
+ *
+ * Some fields are filled in later, and start empty. `term` is the last term in which a forgotten vote can have counted.
+ * `awaiting` and `told` are the peers that have yet to respond, and those that have. `committed` is unused.
  */
 export function loseRecords(state: RaftState): void {
   const { repair } = state

@@ -61,7 +61,13 @@ export interface ClusterStatus {
   }[]
 }
 
-/** Responds to an administrator's `status` request, from what this member knows. */
+/**
+ * Responds to an administrator's `status` request, from what this member knows. Two parts of the replica track
+ * upgrades: `levelRaiser` turns on the features of a new Synod release, and `versionSwitch` switches to a new version
+ * of the user's machine.
+ *
+ * The report names members by name, not by ID. `nameIn` removes the suffix that the ID of an added member has.
+ */
 export function clusterStatus({ member, machine, events, levelRaiser, versionSwitch, parts }: Replica): ClusterStatus {
   const { membership, leader } = member.status
   const { tolerance, members } = member.health.view()
@@ -88,6 +94,7 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
       keepsFailed: machine.state.rules.keptTimers,
     },
     members: members.map(({ id, condition, lag }) => {
+      // A contact is the metadata that a member has published.
       const { peerUrls, clientUrls } = readContact(membership.contacts[id])
       return {
         name: nameIn(id),

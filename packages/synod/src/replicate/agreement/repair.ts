@@ -33,6 +33,7 @@ const copiedFiles = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|di
 export async function repair<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<string> {
+  // `data` is the data directory, and `node` is the member's name. The directory's own identity must match that name.
   const { urls } = checkOptions(options)
   const { data, node } = options
   const code = new MachineCode(options.machine)
@@ -42,7 +43,11 @@ export async function repair<State, Command, Result, Piece, Effect>(
 
   const lock = await lockDirectory(data)
   try {
+    // The directory must belong to this kind of state machine, such as SQLite.
     checkKind(data, await readdir(data), code)
+
+    // The member does not vote during its repair, so the repair can finish only if the other voters form a quorum.
+    // Contact them to make sure of that, before anything is moved.
     const certificates = certificatesIn(options)
     const tls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
     await checkQuorum(member, urls, tls)
@@ -61,7 +66,7 @@ async function setAside(data: string): Promise<string> {
   const asideDirectory = join(data, 'before-repair.partial')
 
   // If this function is interrupted, the member must not start with half of its state. So make sure that there is a
-  // quarantine file.
+  // quarantine file. `quarantineFiles.corrupt` is the one named `damaged`.
   if (!Object.values(quarantineFiles).some((name) => names.includes(name)))
     await writeFile(join(data, quarantineFiles.corrupt), 'its repair was interrupted\n', { mode: 0o600 })
   await mkdir(asideDirectory, { recursive: true, mode: 0o700 })

@@ -78,13 +78,17 @@ export class ExecutionChoice {
   }
 
   /**
-   * Whether commands must stay on every member for now, despite the option. They can run on the leader only once the
-   * upgrade to this release of Synod is finalized. Until then, there are two cases:
+   * Whether commands must stay on every member for now, despite the option.
    *
-   * - The cluster has run commands on every member before, as when one deployment brings both this release and the
-   *   option, and the upgrade is not held. It continues to do so, and the result is true.
-   * - The cluster is new, or the operator holds the upgrade. Its commands may have been written for the leader alone,
-   *   and be unfit to run on every member. The result is false, and `onLeader` makes them wait for the upgrade.
+   * They can run on the leader only once the upgrade to this release of Synod is _finalized_, which means that the
+   * cluster has turned on the release's features. An operator can postpone that by _holding_ the upgrade. Until then:
+   *
+   *     situation                                      result   commands
+   *     commands have run, and there is no hold        true     keep running on every member
+   *     no command has run yet, or there is a hold     false    go to `onLeader`, where they wait for the upgrade
+   *
+   * The first case arises if one deployment brings both this release and the option. In the second, the commands may
+   * have been written for the leader alone, and be unfit to run on every member.
    */
   private get mustKeepRunningEverywhere(): boolean {
     const { machine, handlers, holdUpgrade } = this.parts

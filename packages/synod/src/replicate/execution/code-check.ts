@@ -68,7 +68,11 @@ export interface CheckContext {
  * `Rejected` if that schema refuses the input, or if the leader's code is too old for the command.
  *
  * The request has the `command` as the sender has validated it, perhaps also its `unvalidated` text, and in `use` the
- * result of the sender's `ownUseOf`.
+ * result of the sender's `ownUseOf`. There are three steps:
+ *
+ * 1. Return early if the two members' code cannot be compared.
+ * 2. Run the leader's schema on the _given_ input, which is the unvalidated one if the request has it.
+ * 3. Compare what both members do with the fields (`compareFields`).
  */
 export function checkedCommand(request: Request, context: CheckContext): Eventually<CommandOperation> {
   const { command, unvalidated, use: senderUse } = request
@@ -104,7 +108,8 @@ export function checkedCommand(request: Request, context: CheckContext): Eventua
 
   /** Runs once the leader's schema has accepted the input, and decides as the table at the top of this file says. */
   const compareFields = ({ value: validatedInput }: { readonly value: unknown }): Eventually<CommandOperation> => {
-    // The leader would ignore a field that its own schema removes, but that the sender's schema keeps.
+    // "Here" is the leader, and "there" is the sender. The leader would ignore a field that its own schema removes, but
+    // that the sender's schema keeps.
     const leaderUse = fieldUseOf(handler, givenInput, validatedInput)
     const dropped = fieldDroppedOnlyHere(leaderUse, senderUse)
     if (dropped !== undefined) throw wouldIgnore(dropped)

@@ -6,16 +6,18 @@ import type { Plan } from './plan.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 
-// Chooses how a simulated run ends, after its liveness check. `subject` is the system under test, and its `pace` is
-// about one election timeout. `without` lists the types of faults that the user has turned off, and `errands` are the
-// run's admin operations. `draws.for(label)` returns a separate random stream for each label.
+// Chooses how a simulated run ends. This phase follows the liveness check, in which a healed quorum must make progress.
+//
+// `subject` is the system under test, and its `pace` is about one election timeout. `without` lists the types of faults
+// that the user has turned off, and `errands` are the run's admin operations. `draws.for(label)` returns a separate
+// random stream for each label. The label's text, such as "swarm: outage", only serves to seed that stream.
 
 /**
  * A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. A subject opts
  * into both with `outages`.
  *
- * Of the runs without an outage, one in four gets a slowdown. If only few of a subject's plans can test a slowdown,
- * `needsSlowdown` picks those out, so that none of them is left to that chance.
+ * A run without an outage normally gets a slowdown one time in four. It always gets one if the subject's
+ * `needsSlowdown` returns true. That is for a subject of which only a few plans can test a slowdown at all.
  */
 export function drawFinalPhase<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,

@@ -46,7 +46,11 @@ export class RevisionLog {
   size = 0
   /** The number of changes. */
   count = 0
-  /** Reclaiming spares even the obsolete changes of the revisions after this one, because a watch may start there. */
+  /**
+   * Reclaiming spares even the obsolete changes of the revisions after this one. The store normally sets it to
+   * `compacted - 1`, because a watch may still start at `compacted`. In the example above it is 4, so the deletion at
+   * revision 5 stays for such a watch.
+   */
   wholeAfter = 0
   /** The size of all changes that were ever reclaimed. With `size`, it adds up to everything that was ever appended. */
   private reclaimedSize = 0
@@ -145,6 +149,7 @@ export class RevisionLog {
   }
 
   private addPage(): Page {
+    // The previous page and the log's size only tell the new page how to allocate its memory.
     const page = new Page(this.table, this.nextPlace, this.lastPage, this.size)
     this.pages.push(page)
     this.byNumber.set(pageNumberOf(this.nextPlace), page)
@@ -297,7 +302,10 @@ export class RevisionLog {
     return changeOverhead + this.table.length(key) + valueLength
   }
 
-  /** Removes the obsolete changes of one page, and calls `forgotten` for each. */
+  /**
+   * Removes the obsolete changes of one page, and calls `forgotten` for each. `bounds` names the compaction, and says
+   * which obsolete changes must stay for watches or for the next incremental snapshot.
+   */
   reclaim(page: Page, bounds: ReclaimBounds, forgotten: (key: KeyId, place: Place) => void): void {
     assert(!this.pinned, 'nothing is reclaimed while somebody reads the log')
     page.reclaim(bounds, (key, place, valueLength) => {

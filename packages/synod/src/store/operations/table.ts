@@ -148,7 +148,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: needsIntactData,
     budget: { leases: ({ id }) => [id] },
   },
-  // Ends a lease whose time has run out.
+  // Ends a lease whose time has run out. It has no effect if the ID has been granted again since the grant with the
+  // number `grantedAt`, or if the leader of a later `term` has taken over the leases.
   leaseExpire: {
     code: [7],
     level: 0,
@@ -173,6 +174,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     budget: unmetered,
   },
   // Kind 9 is a range, which is valid only inside a transaction, and so has no row.
+
+  // Raises or clears an alarm. `quotaBytes` is the size limit that was exceeded, or 0 for a manual alarm.
   alarm: {
     code: [10],
     level: 0,
@@ -243,7 +246,9 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     budget: { work: workOfUsers, limit: limitUsers, isOutsideQuota: true },
   },
   // The code [14, 1] is `caller`, which only wraps another operation, and so has no row.
-  // A `session` creates or renews a user's login.
+
+  // Creates or renews a user's login. `id` is the hash of its token, and `since` identifies the password that was
+  // checked. `until` is the expiry time, and `now` the time of the proposal, both on the proposer's clock.
   session: {
     code: [14, 2],
     level: 1,
@@ -287,7 +292,9 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     alarm: despiteAlarms,
     budget: unmetered,
   },
-  // Records how much time the leader has counted, so that its successor does not start every lease from its full TTL.
+  // Records how much `time` the leader has counted, so that its successor does not start every lease from its full TTL.
+  // The grants up to the number `grantedThrough` were made before that time. The leader may renew the leases in
+  // `renewed` until `renewableUntil`, without writing to the log again.
   leaseCheckpoint: {
     code: [15, 2],
     level: 2,

@@ -277,6 +277,7 @@ export class Watches implements StoreObserver {
     this.dueBytes = 0
   }
 
+  /** Only a live watch is checked. `dueBytes` comes first, because it is cheaper than adding up the watch's events. */
   private hasTooManyBytes(watch: Watch): boolean {
     return this.dueBytes > pendingBytesMax && watch.state === 'live' && isTooLong(watch.pending, this.store)
   }
@@ -284,8 +285,8 @@ export class Watches implements StoreObserver {
   private deliverTo(watch: Watch): void {
     this.removeFromDue(watch)
 
-    // A very large revision has too many events to keep as objects. The reader encodes the earlier ones during the
-    // scan, and they wait in `packed` as byte arrays (`parts`).
+    // A very large revision has too many events to keep as objects. So while a scan reads it, `watch.pack` has the
+    // reader encode them. They wait in `packed` as byte arrays (`parts`), and precede the events in `pending`.
     const { pending, packed } = watch
     watch.pending = []
     watch.packed = undefined
@@ -372,9 +373,10 @@ export class Watches implements StoreObserver {
   /**
    * The oldest revision that a watch can start at, for a watch that asks to start at `from`.
    *
-   * This is normally the compacted revision. But an older kind of snapshot omits the deletions of that revision, and a
-   * watch must not get only a part of a revision. So on a member that has loaded such a snapshot, a watch that asks for
-   * exactly that revision is told the next one. Revision 1 is the empty store, and has no deletions to omit.
+   * This is normally the compacted revision. But the store may lack that revision's deletions, because it has freed
+   * them when it was full, or has loaded a snapshot without them. `hasCompactedRevision` is then false. A watch must
+   * not get only a part of a revision, so one that asks for exactly that revision is told the next one. Revision 1 is
+   * the empty store, which has no deletions.
    */
   private oldestWatchable(from: number): number {
     const { compacted, hasCompactedRevision } = this.store

@@ -16,13 +16,20 @@ export interface MemberKnowledge {
   readonly decidedMembership: DecidedMembership
   /** Tracks the members whose disk was replaced by an older copy. */
   readonly reverts: Reverts
-  /** For each member's engine, the memberships in its log (`known`), and a text about its open requests (`asks`). */
+  /** A view of each member's consensus engine. This file reads only `known`, the memberships in the engine's log. */
   readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
 }
 
 /**
  * Once the faults of a simulated run have ended, the simulator heals only a _core_ of members, and demands that they
  * make progress without the others. This class says which members are fit for that, and chooses a minimal core.
+ *
+ * Two kinds of disk damage matter here:
+ *
+ * - A member is _under repair_ if it has lost records, and is recovering them from its peers. It does not count toward
+ *   the core's quorum, but joins the core so that the quorum can repair it.
+ * - A disk has a _missed block_ if its member has rewritten a bad block, but the write landed elsewhere. The member
+ *   cannot know that the block is still bad, and halts when it next writes there. So it is left out of the core.
  */
 export class CoreSelection<Message, Durable> {
   /** The members of the latest core that were under repair when it was chosen. They must finish their repair. */
@@ -59,20 +66,15 @@ export class CoreSelection<Message, Durable> {
   }
 
   /**
-   * Whether this is a learner that nobody will repair. A leader ignores a learner until the membership has the ID of
-   * its disk, and a learner cannot publish that ID early in its repair.
+   * Whether this is a learner that nobody will repair. Each member publishes the ID of its disk in its metadata in the
+   * membership (`contacts`). A leader ignores a learner until then, and a learner cannot publish early in its repair.
    */
   private isIgnoredLearner(id: NodeId): boolean {
     const { newest } = this.parts.decidedMembership
     return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
   }
 
-  /**
-   * Returns the candidates that are under repair: they have lost records, and are recovering them from their peers.
-   *
-   * A member whose disk `hasMissedBlock` is left out. It has rewritten a bad block, but the disk misdirected the write.
-   * The member cannot know that the block is still bad, and halts when it next writes there.
-   */
+  /** Returns the candidates that are under repair, except those with a missed block. */
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((id) => {
       const { member, disk } = this.world.node(id)
@@ -105,8 +107,8 @@ export class CoreSelection<Message, Durable> {
   }
 
   /**
-   * Whether a member can count toward a quorum: it is running, is not under repair, and its disk is not an older copy.
-   * A member with a missed block is excluded too, for the same reason as in `underRepair`.
+   * Whether a member can count toward a quorum: it is running, is not under repair, and its disk neither is an older
+   * copy nor has a missed block.
    */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.world.node(id)

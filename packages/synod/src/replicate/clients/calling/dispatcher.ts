@@ -106,6 +106,7 @@ export class Dispatcher implements Transport {
     })
   }
 
+  /** Whether a call is unfinished, a subscription waits for a connection, or the chosen one has an open request. */
   private get isBusy(): boolean {
     return this.calls.size > 0 || this.linkWaiters.size > 0 || this.router.link?.isIdle === false
   }
@@ -172,13 +173,15 @@ export class Dispatcher implements Transport {
     this.queues.requeueRetries()
     this.advance()
 
-    // Linger, so that a connection to the leader can complete even if the call that prompted it has finished.
+    // Linger, so that a connection to the leader can complete even if the call that prompted it has finished. That
+    // takes longer on a slow network, so add the time that the current connection needed for its handshake.
     if (this.isBusy) return
     this.idleTicks++
     if (this.idleTicks * tickMs < lingerMs + (this.router.link?.handshakeMs ?? 0)) return
 
     clearInterval(this.timer)
     this.timer = undefined
+    // This abandons the attempts to connect, which would keep the process alive.
     this.router.rest()
   }
 
@@ -219,12 +222,12 @@ export class Dispatcher implements Transport {
       call.sequence = this.sequences.begin()
     }
 
-    // Members forget a client after a while, and then cannot recognize its repeated commands. So a request promises
-    // that no attempt was applied among the cluster's first `since` commands. If the members may have forgotten a later
-    // command of this client, they refuse the request, instead of perhaps applying it twice.
+    // Members forget a client after a while, and then cannot recognize its repeated commands. `since` guards against
+    // that. With 500, the request promises that this command is not among the cluster's first 500. If the members may
+    // have forgotten a later command of this client, they refuse the request, instead of perhaps applying it twice.
     //
-    // While no attempt is in doubt, the promise holds for the member's latest count of commands, `link.commands`. Once
-    // an attempt is in doubt, `since` must stay as it is.
+    // While no attempt is in doubt, the command has not been applied at all, so the member's latest count of commands
+    // will do. Once an attempt is in doubt, it may be any of the later commands, so `since` must stay as it is.
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call

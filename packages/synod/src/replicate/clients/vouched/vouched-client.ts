@@ -64,12 +64,14 @@ export class VouchedClient implements Transport {
   constructor(options: RouterOptions, keys: ClientKeys, timeout: number) {
     const changed = (): void => this.schedule()
     const panel = new Panel({ ...options, voters: keys.voters }, changed)
+    // A batch goes to all members, but at first only one is asked to propose it. `proposers` chooses that member.
     const shared = { panel, changed, proposers: new ProposerChoice() }
 
     this.options = options
     this.keys = keys
     this.timeout = timeout
     this.panel = panel
+    // A lane calls `write` to turn a batch into a question. Commands are signed, and queries get a nonce instead.
     this.commandLane = new Lane({ ...shared, about: 'commands', write: (...batch) => this.signCommands(...batch) })
     this.queryLane = new Lane({
       ...shared,
@@ -93,7 +95,8 @@ export class VouchedClient implements Transport {
     // Commands are sent only once there is an overview (see `maySign`), so the defaults are never used.
     const { cluster = '', commands: since = 0 } = this.overviews.newest ?? {}
 
-    // `since`, the cluster's count of commands, tells the members how recent the overview was.
+    // Members remember only a limited number of clients, and cannot recognize the repeated batch of a forgotten one. So
+    // they apply such a client's batch only if it is recent. `since`, the overview's count of commands, shows its age.
     const head = { cluster, signer, id: this.options.client, sequence, lowest, since }
     const text = writeCommandBatch(head, commands, (signedText) => signBatch(signedText, privateKey))
     return questionOf('commands', text)
@@ -238,6 +241,7 @@ export class VouchedClient implements Transport {
     const failure = this.isBusy ? panel.reasonToGiveUp(now) : undefined
     if (failure !== undefined) this.failWaiting(failure)
 
+    // `review` asks again about the batches that have failed, and ends each expired call with the error of `timedOut`.
     for (const lane of [this.commandLane, this.queryLane]) lane.review(panel.links, now, this.timedOut)
     for (const wake of this.subscriptionWakers) wake()
     this.advance()
