@@ -111,6 +111,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** The last entry in which this process has run a command or a migration. */
   lastCommandIndex: Index = 0
   private readonly parts: MachineParts
+  /** Tracks which index and records the storage's files contain. It does the loading and saving behind `stored`. */
   private readonly saved = new SavedState()
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
@@ -244,7 +245,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return this.proceed(control)
   }
 
-  /** Performs the next step of the current entry. Returns true if it is still unfinished. */
+  /** Performs the next step of the current entry. Returns true if it is still unfinished, and false after a halt. */
   proceed(control?: ApplyControl): boolean {
     const entry = this.stage
     assert(entry.type === 'inEntry', 'an entry is being applied')
@@ -268,8 +269,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** Performs some operations, or none while the storage is busy. Returns true if the entry is unfinished. */
   private step(entry: InEntry, control: ApplyControl | undefined): boolean {
     const { aroundStep } = this.parts
-    const work = (): boolean => this.checkStorageBusy(control) || this.performOperations(entry, control)
-    return aroundStep === undefined ? work() : aroundStep(work)
+    const performUnlessBusy = (): boolean => this.checkStorageBusy(control) || this.performOperations(entry, control)
+    return aroundStep === undefined ? performUnlessBusy() : aroundStep(performUnlessBusy)
   }
 
   /** Returns whether the storage is busy, and if so asks it to wake the member. */
@@ -393,6 +394,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   backup(scratch?: string): SnapshotSource {
     const overrides = {
       sessions: [],
+      // The new members first compare their states after the next command.
       digests: { next: this.state.commands + 1, reports: [] },
       // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),
@@ -457,16 +459,17 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
     // There is no user data to install if no command has been applied and this code lacks the snapshot's version.
     const hasState = head.commands > 0 || code.versions.includes(version)
-    const sink = hasState ? this.state.storage.install(version, { index, records }) : undefined
+    const storageSink = hasState ? this.state.storage.install(version, { index, records }) : undefined
 
+    // The member calls these in order: `write` for each chunk, `prepare` until it returns false, and then `finish`.
     return {
-      write: (bytes) => sink?.write(bytes),
-      prepare: () => sink?.prepare?.() === true,
+      write: (bytes) => storageSink?.write(bytes),
+      prepare: () => storageSink?.prepare?.() === true,
       finish: () => {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
 
-        sink?.finish()
-        const hasReplacedFiles = sink !== undefined && this.stored !== undefined
+        storageSink?.finish()
+        const hasReplacedFiles = storageSink !== undefined && this.stored !== undefined
         if (hasReplacedFiles) this.saved.track({ index, records: headRecords })
         this.state.replace(head, system)
 

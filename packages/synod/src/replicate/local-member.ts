@@ -49,7 +49,7 @@ export class LocalMember {
   /** Its `rules` say which features the cluster has turned on, and therefore how an operation may be encoded. */
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
-  /** The events through which the parts of a replica wake each other. */
+  /** The events through which the parts of a _replica_ (this member and all that works beside it) wake each other. */
   private readonly signals: Signals
   /** A _call_ is a request to the member whose promise has not settled yet. This has each call's `settle` function. */
   private readonly calls = new Set<(failure: Failure) => void>()
@@ -100,7 +100,7 @@ export class LocalMember {
 
   /** Counts the member's starts: 1 in its first run, and 0 before it has read its directory. */
   incarnation(): number {
-    // The member numbers its proposals, and keeps the count of its starts above the lowest 32 bits of those numbers.
+    // The member numbers its proposals. Such a number is (the count of its starts) × 2^32 + (a counter).
     return Math.floor(this.member.nextSequence() / 2 ** 32)
   }
 
@@ -122,8 +122,9 @@ export class LocalMember {
   }
 
   /**
-   * Whether a connected peer runs one of the earliest builds of Synod, which know no cluster level above 0. The
-   * connection's handshake shows that, as the release `earlier`, before the peer has published anything about itself.
+   * Whether a connected peer runs one of the earliest builds of Synod, which support none of the features that a
+   * cluster can turn on. The connection's handshake shows that, as the release `earlier`, before the peer has published
+   * anything about itself.
    */
   greetedAsEarliest(peer: NodeId): boolean {
     return this.member.core.links.releaseOf(peer) === 'earlier'
@@ -136,7 +137,7 @@ export class LocalMember {
 
   /** Whether this is the first start of an initial member, which has no history. */
   get isNewCluster(): boolean {
-    // An added member's ID has a suffix after its name, and an initial member's has none.
+    // `nameIn` extracts the name from an ID. An initial member's ID is just its name, and an added one's has a suffix.
     return nameIn(this.self) === this.self && this.incarnation() === 1
   }
 
@@ -186,7 +187,10 @@ export class LocalMember {
     return this.member.sendToHost(peer, bytes)
   }
 
-  /** Makes the member run a tick soon, in which it emits the signal `proposing`. Call it inside `enter`. */
+  /**
+   * Makes the member run a tick soon. Just before it proposes that tick's operations, it emits the signal `proposing`,
+   * whose listeners may submit more. Call it inside `enter`.
+   */
   requestTick(): void {
     this.member.scheduleFlush()
   }

@@ -23,8 +23,12 @@ import { parseOptions } from './startup/parsed-options.ts'
 import { supervise } from './startup/supervise.ts'
 
 /**
- * Implements `replicate`: checks the options, launches the member with its `Replica`, opens the port for clients, and
- * returns the user's handle.
+ * Implements `replicate`: checks the options, launches the member, opens the port for clients, and returns the user's
+ * handle. Three objects are involved:
+ *
+ * - `replica` is the member together with the user's state machine. Simulations use the same class.
+ * - `running` holds the replica and this process's resources, such as the disk, and closes them.
+ * - `replicated` is the user's handle.
  */
 export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
@@ -42,7 +46,10 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const running = await launchReplica(options, parsed, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
 
+  // The listener needs `replicated`, whose `stop` must in turn close the listener. So it is assigned further down, and
+  // stays undefined if the member serves no remote clients.
   let listener: ClientListener | undefined
+
   // Closes the member without a graceful stop: after a halt, or if the port for clients cannot be opened.
   const closeAbruptly = async (): Promise<void> => {
     credentials?.close()

@@ -23,9 +23,11 @@ export async function storedIdentity({
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
   const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
 
-  // A member may vote only after the others have confirmed its disk, which its `peers` file records. So a directory is
-  // unused if that file says "not confirmed", and no snapshot was restored into it. If the file or the listing cannot
-  // be read, the directory counts as used. Opening it will then report what is wrong.
+  // A member may vote only after the others have confirmed that they never knew it with another disk. Its `peers` file
+  // records that. So a directory is unused if that file says "not confirmed", and no snapshot was restored into it.
+  //
+  // Both reads may have returned an error, which the tests with `in` and `isError` rule out. After an error, or without
+  // a `peers` file, the directory counts as used. Opening it will then report what is wrong.
   const isUnconfirmed = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   const hasNoSnapshot = !isError(fileNames) && !fileNames.some((name) => name.startsWith('snapshot-'))
   const isUnused = isUnconfirmed && hasNoSnapshot

@@ -67,7 +67,10 @@ export class SqliteStorage<Command, Result, Effect>
   private fingerprints: readonly number[] = []
   /** The user's code for each supported version, oldest first. Version n has the schema of the first n migrations. */
   private readonly definitions: readonly Definition[]
-  /** Which of Synod's newer behaviors are enabled. They are the same on all members while a command runs. */
+  /**
+   * Which of Synod's newer behaviors the cluster has enabled. Those in `rules.command` apply to the running command,
+   * and are the same on all members.
+   */
   private readonly rules: RulesInForce
   private readonly medium: Medium
   /** The database as commands see it. */
@@ -109,7 +112,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.migrations = migrations
     this.definitions = definitions
 
-    const pending = pendingByVersion(migrations, definitions)
+    const pendingColumns = pendingByVersion(migrations, definitions)
     this.preview = previewOf(migrations, this.oldestVersion)
 
     const file = directory === undefined ? undefined : openFile(directory, log)
@@ -126,7 +129,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.writer = this.createWriter()
 
     // An ORM's adapter looks up here which columns the running code expects, but the current schema still lacks.
-    for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(this.schemaVersion))
+    for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pendingColumns.get(this.schemaVersion))
   }
 
   private get oldestVersion(): number {
@@ -142,6 +145,7 @@ export class SqliteStorage<Command, Result, Effect>
 
   private createReader(): ReadonlyDatabase {
     // A read may use the real clock and real random numbers. A simulation must be repeatable, so there it gets neither.
+    // Instead it gets the last command's time, and numbers from the fixed seed 0. `isLocal` allows the local time zone.
     const { random } = initialInputs(0)
     const simulatedInputs = (): Inputs => ({ now: this.lastTime, random, isLocal: true })
     const inputsOfRead = this.files === undefined ? simulatedInputs : realInputs
@@ -393,7 +397,7 @@ export class SqliteStorage<Command, Result, Effect>
     assert(version >= this.version, 'the version of a cluster never decreases')
 
     // One member may get here in a single call, and another in several. They must end up with the same data, so each
-    // migration gets inputs of its own.
+    // migration gets inputs of its own: the time 0, and random numbers whose seed is the version before it.
     while (this.version < version) {
       this.connection.begin()
       this.migrateTo(this.version + 1, initialInputs(this.version))
@@ -406,7 +410,8 @@ export class SqliteStorage<Command, Result, Effect>
   /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
-    // The correction is known only if the running sum is.
+    // `content` is the checksum that is equal for equal data, so it needs the correction. That is known only if the
+    // running sum is.
     const correctedSum = this.lacksRunningSum ? null : (sum + correction) >>> 0
     const bytesRead = 0
     const digest = { sum, length: bytesRead, content: correctedSum }
@@ -417,6 +422,7 @@ export class SqliteStorage<Command, Result, Effect>
     return [this.migrationSum, this.readRunningSum()]
   }
 
+  /** The connection adds up only its own changes (its _part_). `RunningSum` adds the sum from before it was opened. */
   private readRunningSum(): number | null {
     return this.runningSum.read(this.connection.runningSumPart())
   }
@@ -447,6 +453,7 @@ export class SqliteStorage<Command, Result, Effect>
     return orFail(() => this.medium.snapshot())
   }
 
+  /** A snapshot without the database's deleted data, for a backup. `scratch` is a directory for temporary files. */
   compactedSnapshot(scratch: string): SnapshotSource {
     return compactedSnapshot(this.snapshot(), scratch)
   }

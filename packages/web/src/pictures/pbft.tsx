@@ -44,11 +44,12 @@ export function Picture(props: PictureProps): JSX.Element {
 
   // In a wide, low frame, the table stands beside the diagram. Otherwise it is below.
   const isSideBySide = width > 760 && height < 560
-  // The space for text, such as the legend.
+  // The replicas get the height that is left by the diagram's titles (`headHeight`), the legend and the quorums.
   const textHeight = isSideBySide ? 44 : 94
   const freeHeight = height - headHeight - textHeight - (scene?.quorums === undefined ? 0 : quorumsHeight)
 
   // Side by side, a replica's row and lane both get its whole share of the height. Otherwise they have to split it.
+  // `clamp` takes the minimum, the value and the maximum. The CSS variable `--row` leaves out the 4 px between rows.
   const heightPerReplica = freeHeight / record.members.length
   const rowHeight = clamp(heightMin, isSideBySide ? heightPerReplica : heightPerReplica / 2, rowHeightMax)
   const laneHeight = isSideBySide ? rowHeight : clamp(heightMin, heightPerReplica - rowHeight, laneHeightMax)
@@ -105,7 +106,8 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
   const isDown = lookAt(record, id, at) === undefined
   const slot = look?.slots.find(({ sequence }) => sequence === progress.sequence)
 
-  // `record.cuts` lists, over time, which links are cut. The link `a>b` is the direction from a to b.
+  // `record.cuts` lists, over time, which links are cut, and `latest` picks the entry that applies at this moment. The
+  // link `a>b` is the direction from a to b.
   const cutLinks = latest(record.cuts, at)?.links ?? new Set()
   const isCutBothWays = (other: NodeId): boolean => cutLinks.has(`${id}>${other}`) && cutLinks.has(`${other}>${id}`)
   const isCutOff = cutLinks.size > 0 && record.members.every((other) => other === id || isCutBothWays(other))

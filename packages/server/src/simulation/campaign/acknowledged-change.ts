@@ -14,7 +14,8 @@ import type { Trial } from './trial.ts'
 // restarts alone and serves serializable reads from its own data. Each change takes access away from one user, the
 // `visitor`, and lists the calls that it forbids. `servedAmong` tries such calls, and returns those that were served.
 //
-// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+// A `trial` is the simulated run of one random seed. `trial.markInForce` asserts nothing. It only records that the run
+// has put a guarantee to the test.
 
 /** How long a restarted member may take to serve reads. The slowest state machine replays its log in half of this. */
 const restartLimitMs = 30_000
@@ -27,12 +28,14 @@ export async function checkAcknowledgedChange(trial: Trial): Promise<void> {
   const { world } = trial
   const draws = world.site.draws.for('acknowledged change')
   const member = pick(draws, world.members)
+  // With users, the change is one of the `withdrawals`, such as a revoked role. Otherwise it enables authentication.
   const change = trial.hasUsers ? pick(draws, withdrawals) : enabling
   const fault = pick(draws, ['crash', 'power-failure'] as const)
   const admin = trial.connectAdmin()
 
   // 1. Make sure that the calls are served before the change. Otherwise their refusal afterwards would prove nothing.
   const token = await setUpUsers(trial, admin)
+  // This waits until each member serves linearizable reads, and so knows the new users.
   await checkEveryMember(trial)
   const servedBefore = await servedAmong(member, change.forbids, token)
   if (servedBefore.length < change.forbids.length)
@@ -41,6 +44,7 @@ export async function checkAcknowledgedChange(trial: Trial): Promise<void> {
   // 2. Make the change at that member, and bring down all members at the instant of the acknowledgement.
   const endpoint = present(admin.endpoints[world.members.indexOf(member)], 'each member has an endpoint')
   await admin.changeAt(endpoint, ...change.request())
+  // `inject` starts a fault, and returns the function that ends it, which here restarts the member.
   const restarts = new Map(world.members.map((name) => [name, world.inject(fault, name)]))
 
   // 3. Restart only that member, so that no peer can tell it of the change, and try the calls again.

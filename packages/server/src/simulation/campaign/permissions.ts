@@ -5,7 +5,7 @@ import { rpc } from '../../proto/codec.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// The workloads of `synod simulate server` for seeds with authentication.
+// The workloads of `synod simulate server` for runs with authentication. A `trial` is the run of one random seed.
 //
 // `trial.call(process, label, call, isExpected)` makes a call, and returns its result or, instead of throwing, its
 // failure. It fails the seed if a healthy cluster has refused the call, unless `isExpected` accepts that error.
@@ -19,7 +19,10 @@ const readWrite = 2
 const isDenied = (error: Error): boolean => error.message.includes('permission denied')
 const isNotGranted = (error: Error): boolean => error.message.includes('permission is not granted')
 
-/** Adds a user with a role of the same name. */
+/**
+ * Adds a user with a role of the same name. `admin.change` sends a write to the cluster, and `rpc` builds its three
+ * arguments: the gRPC path, the request's encoder and the response's decoder.
+ */
 export async function addUser(admin: Cluster, { name, password }: Credentials): Promise<void> {
   await admin.change(...rpc('/etcdserverpb.Auth/UserAdd', { name, password }))
   await admin.change(...rpc('/etcdserverpb.Auth/RoleAdd', { name }))

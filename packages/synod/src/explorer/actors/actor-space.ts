@@ -64,9 +64,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const nodeCount = system.nodes.length
     this.system = system
     this.transitions = new Transitions(system)
+    // `envelopes` and `outputs` intern those values. `renamings` has the permutations of node names, for symmetry.
     const { envelopes, outputs, renamings } = this.transitions
     this.histories = new Histories(system.history, outputs, renamings)
 
+    // Lay out the slots as in the diagram above. An ordered network needs one for each pair of sender and recipient.
     this.historySlot = nodeCount
     this.budgetSlot = this.historySlot + 1
     const firstNetworkSlot = this.budgetSlot + 1
@@ -213,13 +215,15 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       'node states': size,
       messages: envelopes.size,
       histories: this.histories.ids.size,
+      // A situation is a state's nodes and history, without the messages in flight.
       situations: this.checker.situations,
     }
   }
 
   private inFlight(state: Int32Array): Envelope<MessageOf<P>>[] {
-    const list: number[] = []
-    const count = this.network.listDeliverable(state, list)
-    return list.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))
+    // `listDeliverable` fills the array, and returns how many IDs it has written.
+    const envelopeIds: number[] = []
+    const count = this.network.listDeliverable(state, envelopeIds)
+    return envelopeIds.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))
   }
 }

@@ -21,18 +21,21 @@ interface Effect {
  * Returns the test for that, or undefined if it is not known for this system.
  *
  * Events commute if they change different parts of the state. They must happen at different nodes, must not use the
- * same counter of the budget, and must not both append to the history.
+ * same counter of the budget, and must not both append to the history, which records the nodes' outputs.
  */
 export function commutation<P extends Participant, Env extends EnvironmentOf<P>, History>(
   system: System<P, Env, History>,
   transitions: Transitions<P, Env, History>,
 ): Independence | undefined {
-  // A duplicating network remembers the last delivered message, so the order of two deliveries always shows. Symmetry
+  // With a duplicating network, a state includes the last delivered message, so no two deliveries commute. Symmetry
   // reduction renames the nodes of a state, after which an event's ID may stand for a different event.
   if (system.network === 'duplicating' || system.symmetric === true) return undefined
 
+  // `transitions` computes what an event does to a node. `envelopes` knows the sender and recipient of each message.
   const { budget, envelopes } = transitions
-  // A state of the system begins with one integer for each node, the ID of that node's own state.
+
+  // An event is an integer that packs its kind and its _subject_, which is the ID of a message or of a local event.
+  // `state[node]` is the ID of that node's own state.
   const effectOf = (event: number, state: Int32Array): Effect => {
     const kind = kindOf(event)
 

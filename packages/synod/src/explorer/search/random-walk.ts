@@ -53,7 +53,10 @@ export function* walking(space: Space, options: WalkOptions = {}): Searching {
   return { states, generated, depth, ends, outOfMemory, complete: false, pending: 0, findings, unproven, bytes }
 }
 
-/** Runs one walk at a time, and accumulates the results. */
+/**
+ * Runs one walk at a time, and accumulates the results. The `space` is the model, whose states are arrays of integers.
+ * A _finding_ reports a property, together with the path to a state that violates or reaches it.
+ */
 class Walker {
   /** The distinct states that all walks have visited. They are only counted: a walk may visit a state again. */
   readonly known = new Fingerprints()
@@ -114,6 +117,7 @@ class Walker {
 
     // Other searches record a state's index, to find the path to it later. A walk has its choices for that.
     const unusedIndex = 0
+    // `examine` checks the properties. With 'violation', it returns true if this state violates an invariant.
     this.hasViolation = decided.examine(state, unusedIndex, 'violation')
 
     // Each property that this state is the first to decide has just been appended to `decisions`, and needs a finding.
@@ -130,7 +134,8 @@ class Walker {
   private successors(state: Int32Array): Int32Array[] {
     const { space } = this
     const all: Int32Array[] = []
-    // States get wider as the model discovers more messages, so an older state has to be padded first.
+    // States get wider as the model discovers more messages, so an older state has to be padded first. The space may
+    // reuse the array `next`, so each successor is copied.
     space.successors(widened(space, state), (next) => void all.push(next.slice()))
     this.generated += all.length
     return all
@@ -144,7 +149,7 @@ function describeWalk(space: Space, property: number, start: number, choices: re
   let { state } = begin
 
   for (const choice of choices) {
-    // `stepTo` offers the successors in order, so counting them finds the chosen one.
+    // `stepTo` calls the function for each successor in order, and takes the one for which it returns true.
     let position = 0
     const step = stepTo(space, state, () => position++ === choice)
     steps.push(step.described)

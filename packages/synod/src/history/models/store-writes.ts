@@ -6,8 +6,11 @@ import { contains } from './store-keys.ts'
 // its requests can write, what they can have written, and which responses show a write.
 //
 // A _request_ is a get, put, delete or transaction. If it changes any keys, it creates one revision with those changes.
-// The model has three further _operations_: `compact`, and `observe` and `within`, which come from no client. The
-// checker derives those two from the history.
+// The model has three further _operations_. The checker derives the last two from the history.
+//
+// - `compact` discards old revisions.
+// - `observe` states that certain revisions were seen, and so must exist at that instant.
+// - `within` replaces a write whose outcome is unknown, and lists the revisions that it may have created.
 
 /** Whether the result shows that its operation created a revision. */
 export function hasWritten(result: StoreResult): boolean {

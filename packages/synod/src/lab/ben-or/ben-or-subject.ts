@@ -62,7 +62,8 @@ const description: ProtocolDescription<BenOr, Message, Durable> = {
   // How many healthy nodes must be enough for progress: n − f.
   quorum: (nodeCount, settings) => nodeCount - optionsOf(settings, nodeCount).f,
   liars: (settings) => settingsOf(settings).liars,
-  // Each condition gets the node that has just handled an event, and the list of all nodes.
+  // The coverage goals. Each condition gets the node that has just handled an event, and the list of all nodes. A
+  // node's `incarnation` counts its starts.
   situations: [
     whenever('a third round', ({ state }) => state.round > 2),
     whenever('a value is taken over', ({ state }) => hasChangedValueAfterNoMajority(state)),
@@ -128,7 +129,8 @@ function drawByzantineSettings(stream: RandomState, nodes: readonly NodeId[], li
   const liarCount = chance(stream, 0.9) ? liarsMax : liarsMax - 1
   const liars = shuffled(stream, nodes).slice(0, liarCount).toSorted()
 
-  // `attacks` already includes `desert`. Listing it again makes it twice as likely as each of the others.
+  // In the attack `desert`, the liars make some honest nodes decide early, and abandon the rest. `attacks` already
+  // includes it. Listing it again makes it twice as likely as each of the others.
   const attack = pick(stream, [...attacks, 'desert'])
   return { benOr: { faults: 'byzantine' }, liars, attack }
 }
@@ -160,6 +162,7 @@ function hasTwoFalseDecisions(
   return nodes.filter(({ id, decided }) => id in state.deciders && decided.length === 0).length > 1
 }
 
+/** Whether the node has made no proposal in the round of its decision. `said[0]` has its votes of round 1. */
 function hasDecidedBeforeProposing({ decided, said }: BenOrState): boolean {
   return decided !== undefined && said[decided.round - 1]?.proposal === undefined
 }

@@ -15,7 +15,7 @@ export const headIsTheBest: Invariant<Node> = {
     const lastSeen = new Map<NodeId, string>()
 
     return ({ id, state }) => {
-      // A node that has just restarted has not applied its chain yet.
+      // `applied` is the node's chain after the genesis block. A node that has just restarted has not applied it yet.
       if (state.applied.length === 0) return undefined
 
       // Skip the check if the node has the same head, blocks and decisions as at the last one. `arrivals` counts the
@@ -30,16 +30,19 @@ export const headIsTheBest: Invariant<Node> = {
       if (better !== undefined) return `${id} prefers [${rankOf(head).join()}] to [${rankOf(better).join()}]`
 
       // The node must decide (report as final) all that its head shows to be irreversible, and nothing without proof.
-      // An entry's `irreversible` is a height. A node's `state.irreversible`, used below, is a block's ID.
-      const decided = state.decided.length
-      if (decided < head.irreversible) return `${id} has not decided irreversible block ${head.irreversible}`
-      return decided > provenIrreversible(state) ? `${id} has decided block ${decided} without proof` : undefined
+      // `state.decided` lists blocks from height 1 on, so its length is a height, as is an entry's `irreversible`.
+      const decidedHeight = state.decided.length
+      if (decidedHeight < head.irreversible) return `${id} has not decided irreversible block ${head.irreversible}`
+      return decidedHeight > provenIrreversible(state)
+        ? `${id} has decided block ${decidedHeight} without proof`
+        : undefined
     }
   },
 }
 
 /** Returns the blocks that the node may choose as its head: those that descend from its last irreversible block. */
 function descendantsOfIrreversible(state: DelegatedProofOfStakeState): Entry[] {
+  // Unlike an entry's `irreversible`, the node's is a block's ID.
   const reached = new Set([state.irreversible])
   const entries: Entry[] = []
 

@@ -9,9 +9,10 @@ import { noEarlySuspicion } from './early-suspicions.ts'
 // keeps up and connected once the faults have ended.
 
 /**
- * Adds the checks of completeness and accuracy to a subject, which is the simulator's system under test. They need to
- * know which processes really run, which only `stage`, the simulator's view of a run, can tell. So they are added in
- * `play`, which sets up one run from its `plan` of settings and faults.
+ * Adds the checks of completeness and accuracy to a subject, which is the simulator's system under test.
+ *
+ * The simulator calls `play` once for each run. `plan` has the run's settings and faults, and `stage` shows which
+ * processes really run. The subject returns an object with the run's callbacks, which this function then extends.
  */
 export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
   return {
@@ -20,8 +21,8 @@ export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simu
       const checker = new ClassChecker(plan, stage)
       const run = subject.play(plan, stage)
 
-      // `recentIntervals` checks the accrual detector's record of heartbeats, and does nothing for other detectors. The
-      // perfect detector has a subject of its own, which never runs the accrual detector, and so omits the invariant.
+      // The accrual detector derives its suspicions from the intervals between recent heartbeats, and `recentIntervals`
+      // checks its record of those. The perfect detector's subject never runs that detector, and omits the invariant.
       const accrualInvariants = checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]
       const clockOf = (id: NodeId): Milliseconds => stage.world.node(id).clock.now()
 
@@ -30,15 +31,15 @@ export function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simu
           ...run.invariants,
           noEarlySuspicion(checker.options, clockOf),
           ...accrualInvariants,
-          // This invariant also keeps the checker informed of every event.
+          // The function that `watch` returns is called after every event, so this also keeps the checker informed.
           { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
         ],
         // Once the faults have ended, the simulator calls this until it returns true.
         settled: (core: readonly NodeId[]) => {
           if (!checker.settled(core, run)) return false
 
-          // Next, the simulator heals everything, and continues for `run.calmTime`. The checker's `probe` measures how
-          // fast a crash is detected during that time, and returns how long it needs.
+          // Next, the simulator heals everything, and continues for `run.calmTime`. The `probe` uses that time to
+          // measure how fast a crash is detected. Only now is it known how long that needs, so `calmTime` is set here.
           const calmTime = checker.probe.schedule(core)
           Object.assign(run, { calmTime })
           return true

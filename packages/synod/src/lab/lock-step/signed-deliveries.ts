@@ -65,11 +65,11 @@ function* deliveries(
 ): Iterable<readonly Incoming<SignedValue>[]> {
   const { values, scope } = options
 
-  // Choose an order of the messages for each value, in all combinations.
+  // `choices` takes one order for each value, in all combinations: 3 orders for "0" and 2 for "1" give 6.
   const ordersByValue = values.map((value) => ordersOfMessages(view, options, value))
   for (const combination of choices(ordersByValue)) {
     // A group has the messages for one value. A node may keep only the first two values that it receives, so with more
-    // than two groups, each is tried in first place.
+    // than two groups, each is tried in first place. The `rotations` of ABC are ABC, BCA and CAB.
     const groups = combination.filter((messages) => messages.length > 0)
     const groupOrders = groups.length > 2 ? rotations(groups) : [groups]
     for (const order of groupOrders) yield order.flat()
@@ -94,7 +94,7 @@ function ordersOfMessages(
   const honest = view.timely.filter(({ message }) => message.value === value)
   // If no honest node sends this value, the one sequence without a traitor is the empty one.
   const honestFirst = honest.length === 0 ? [[]] : rotations(honest)
-  const traitorFirst = traitorMessages(view, options, value).map((lie) => [lie].concat(honest))
+  const traitorFirst = traitorMessages(view, options, value).map((fromTraitor) => [fromTraitor].concat(honest))
   return [...honestFirst, ...traitorFirst]
 }
 
@@ -127,7 +127,7 @@ function traitorSignatures(
   value: Value,
 ): SignatureOf[] {
   const unsigned = { value, signatures: [] }
-  // `keys.port` gives the functions with which one node signs.
+  // `keys.port` gives the functions with which one node signs, and `countersigned` appends that node's signature.
   return traitors.flatMap((self) => countersigned({ self, ...keys.port(self) }, scope, unsigned).signatures)
 }
 
@@ -151,7 +151,8 @@ function traitorMessages(
   if (ofSender === undefined || from === undefined) return []
 
   const longestTail = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
-  // The short tail is left out if no tail is too short, as in round 1, or if even the longest one is.
+  // Round 3, for example, needs a tail of two signatures, so the short tail has one. It is left out in round 1, where
+  // no tail is too short. It is also left out if the longest tail is already too short.
   const tailMin = round - 1
   const shortTails = tailMin > 0 && longestTail.length >= tailMin ? [longestTail.slice(0, tailMin - 1)] : []
   const tails = triesAllSubsets ? subsets(longestTail) : [longestTail, ...shortTails]

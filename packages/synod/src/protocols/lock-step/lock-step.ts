@@ -107,8 +107,8 @@ export class LockStep<State, Message> implements Protocol<
     const { state, algorithm, env, options } = this
     const { round } = state
 
-    // Our own timer fired later than the bound allows, so we may have missed messages. Withdraw: the others tolerate a
-    // silent node.
+    // The rounds are only long enough for messages that are at most `delayMax` late. If our timer alone is later than
+    // that, we can no longer keep to them. Withdraw: the others tolerate a silent node.
     if (env.now() - this.endOf(round) > options.delayMax) {
       this.withdraw()
       return
@@ -158,6 +158,7 @@ export class LockStep<State, Message> implements Protocol<
     for (const { to, message } of outgoing) env.send(to, { type: 'said', instance: options.instance, round, message })
 
     const timeLeft = Math.max(0, this.endOf(round) - env.now())
+    // A timer takes the lower and the upper bound of a random delay. Equal bounds make the delay exact.
     env.setTimer('round', timeLeft, timeLeft)
   }
 

@@ -7,7 +7,7 @@ import type { Attempt } from './state.ts'
 // acceptors to accept a value. A refusal or a timeout leads to a higher ballot.
 //
 // `state.attempt` is the ballot in progress, and `state.wish` the value that the node was asked to propose.
-// `options.patience` is the shortest timeout. `remember` writes a record to the journal and applies it to the state.
+// `setTimer` takes the bounds of a random delay, so a timeout is between `options.patience` and twice that.
 
 /** Handles a request to propose a value. Only the first request has an effect. */
 export function onPropose(paxos: Replica, value: Command): void {
@@ -42,8 +42,10 @@ export function onRetry(paxos: Replica): void {
 /** Phase 1a, with a ballot higher than any that this node knows. The round is durable before the prepare is sent. */
 function beginBallot(paxos: Replica): void {
   const { state, env, options } = paxos
-  // `state.round` is the last round that this node began, and `state.heard` the highest that a refusal has named.
+  // A ballot is a round and a node's ID. The new round must exceed three others: the last that this node began, the one
+  // that it has promised as an acceptor, and the highest that a refusal has named (`heard`).
   const round = Math.max(state.round, state.promised.round, state.heard) + 1
+  // This writes the record to the journal, and applies it to the state.
   remember(paxos, { type: 'began', round })
 
   const ballot = { round, id: env.self }

@@ -28,7 +28,7 @@ import { digestOf, requestStatement } from './statements.ts'
 /** Maximum number of times that a command is deferred to collect more operations. */
 const deferralsMax = 5
 
-/** How long pipelining pauses to make way for the member's metadata, in ticks of the status timer. */
+/** How long pipelining pauses for the member's metadata, in status intervals (periods of the replica's main timer). */
 const contactPauseIntervals = 2
 
 // Sending this member's own requests
@@ -81,8 +81,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const signed: Request = { type: 'request', command, content, signature }
 
   if (after === undefined) {
-    // The three ages count how long the request has waited. They decide when to resend it, and when to suspect that the
-    // primary is ignoring it.
+    // The ages count the status intervals for which the request has waited: since it got here (`age`), including any
+    // time in our queue (`ageOfOrigin`), and since the primary was sent a copy (`ageAtPrimary`).
     state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
   } else {
     enqueue(state, { request: signed, digest, after, age: 0 })
@@ -90,8 +90,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // Remember the first request number since the start, to tell this run's requests from those before a restart.
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
 
-  // A linearizable read need not wait for the peers' responses once a request is decided that this member has signed
-  // after the read began. This is such a request for each read that has none yet.
+  // A linearizable read normally waits for the peers' responses. It is also complete once a request is decided that we
+  // have signed after the read began. So each read in progress remembers the first such request.
   for (const pending of state.reads) pending.request ??= command.sequence
 
   // The primary sends its own request later, together with the pre-prepare (§4.2). But while it is `changing` to a new
@@ -113,7 +113,7 @@ function mayFollow(pbft: PbftContext, command: Command, content: Content, after:
 // Receiving requests
 
 /**
- * Handles a request, sent by its member or forwarded. It is kept for either of two reasons:
+ * Handles a request. `from` is its origin, or a replica that forwards it. It is kept for either of two reasons:
  * - It is new, and must wait to be ordered (`isNew`). It goes to `state.waiting`, or to its member's queue.
  * - Its pre-prepare or its commits have arrived first, so that a sequence number in `state.missing` cannot proceed
  *   without it (`blockedSequences`). It goes to that sequence number's slot.
@@ -217,10 +217,11 @@ export function forgetExecuted(pbft: PbftContext): void {
 
 /** Whether the view-change timer is running for an execution that has not happened yet. */
 function isAwaiting(state: PbftState): boolean {
+  // With 'newView', the timer waits for a view to start, which is not an execution.
   const { awaited } = state
   if (awaited === undefined || awaited === 'newView') return false
 
-  // The timer waits either for a sequence number to be decided, or for one member's request.
+  // Otherwise it waits for a sequence number to be decided, or for a member's request with a certain request number.
   if ('decided' in awaited) return decidedOf(state) < awaited.decided
   return state.waiting[awaited.origin]?.request.command.sequence === awaited.sequence
 }
@@ -233,13 +234,14 @@ function isNeededFor({ slots }: PbftState, sequence: Sequence, digest: Digest): 
 
 /** Looks up the request with this digest, wherever the replica stores it. */
 export function requestOf(state: PbftState, sequence: Sequence, digest: Digest): Request | undefined {
+  // The slot has the requests that were accepted for this sequence number, and one that it was missing.
   const slot = state.slots[sequence]
   const accepted = slot?.requests[digest]
   if (accepted !== undefined) return accepted
   if (slot?.arrived?.digest === digest) return slot.arrived.request
 
-  const entry = entryAt(state, sequence)
-  if (entry?.certificate.digest === digest) return entry.request
+  const decidedEntry = entryAt(state, sequence)
+  if (decidedEntry?.certificate.digest === digest) return decidedEntry.request
 
   for (const origin in state.queues)
     for (const queued of queueOf(state, origin)) if (queued.digest === digest) return queued.request

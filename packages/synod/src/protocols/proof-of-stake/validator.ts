@@ -9,7 +9,10 @@ import type { ProofOfStakeState } from './state.ts'
 /** The effects that `ProofOfStake` needs from its host. It must sign with the key for the node's name. */
 export type ProofOfStakeEnvironment = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
 
-/** The argument of every protocol rule: one node's state, environment and options. */
+/**
+ * The argument of every protocol rule: one node's state, environment and options. It inherits `chain`, which has the
+ * node's tree of blocks. The tree stores each `Block` with its `Branch`: the stakes and checkpoints as of that block.
+ */
 export interface Validator extends FinalChainNode<Block, Branch> {
   readonly state: ProofOfStakeState
   readonly env: ProofOfStakeEnvironment
@@ -20,14 +23,14 @@ export function entryOf({ chain }: Validator, id: BlockId): TreeEntry<Block, Bra
   return present(chain.tree.get(id), 'the block is in the tree')
 }
 
-/** The last decided block. Before the first decision it is the genesis block, whose ID is `ledger.chain`. */
+/** The last block that the node has reported as final. At first it is the genesis block, whose ID is `ledger.chain`. */
 export function lastDecided(node: Validator): TreeEntry<Block, Branch> {
   return entryOf(node, node.state.decided.at(-1) ?? node.state.ledger.chain)
 }
 
 /**
- * Whether the tree has the block that the finalized checkpoint names. An operator can supply a checkpoint before its
- * block has arrived, and until it does, the node's head is outdated.
+ * Whether the tree has the newest block that is known to be final, whose ID is `finalized.root`. An operator can name
+ * that block before it has arrived. Until it does, the node's chain is outdated.
  */
 export function hasFinalizedBlock({ state, chain }: Validator): boolean {
   return chain.tree.get(state.finalized.root) !== undefined

@@ -31,7 +31,8 @@ export function vote(node: Validator): void {
     return
   }
 
-  // Wait for our turn in the epoch. Do not vote if our clock is implausibly far ahead of the other evidence of time.
+  // Validators take turns within the epoch, so wait for our slot. `state.slot` comes from the wall clock. Do not vote
+  // if it is far beyond the last slot that has certainly begun: a vote for a distant epoch would surround later ones.
   const firstSlot = votingSlot(env.self, epoch, options)
   if (firstSlot === undefined || state.slot < firstSlot || !isPlausible(node, state.slot)) return
 
@@ -62,8 +63,9 @@ export function voteFor(
 ): Omit<Vote, 'signature'> | undefined {
   if (!hasStake(head, validator)) return undefined
 
-  // The head may be from an earlier epoch, so advance its branch to this one. Each epoch that ends on the way may
-  // justify a checkpoint, and may cost us stake if we did not vote in it.
+  // A _branch_ is the result of a chain's blocks: the stakes and the justified checkpoints. The head may be from an
+  // earlier epoch, so advance its branch to this one. Each epoch that ends on the way may justify a checkpoint, and may
+  // cost us stake if we did not vote in it.
   const branch = branchIn(epoch, head, head.block.id, options)
   // A branch has the checkpoints of its previous and its current epoch.
   const [, target] = branch.checkpoints
@@ -76,6 +78,7 @@ export function voteFor(
   // Never cast a vote that conflicts with one of our own. It is enough to check the last one. The new vote has a later
   // target than all earlier votes, so it could conflict only by surrounding one, that is, by having an earlier source.
   // And the last vote has the latest source of them all, or it would have surrounded another itself.
+  //
   // `judgeVote` looks for a conflict with the listed votes, and `spanOf` reduces a vote to what it compares.
   const isSafe = last.target.epoch < epoch && judgeVote(spanOf(content), [spanOf(last)]) === 'ok'
   return isSafe ? content : undefined

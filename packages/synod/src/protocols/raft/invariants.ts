@@ -25,7 +25,8 @@ import type { RaftNode } from './watched-state.ts'
 //
 // A node's `state` is its memory, and `durable` is what its disk would restore. `incarnation` counts its starts. In
 // either state, `repair` is set while the node has lost journal records that its peers have not restored yet. On a
-// leader, `termStart` is the index of the first entry of its term.
+// leader, `termStart` is the index of the first entry of its term. `compacted` is the index and term of the last entry
+// that was dropped from the log because a snapshot covers it.
 
 /**
  * Compares entries of two nodes, which are different objects: each node has read its own from its disk or from a
@@ -344,9 +345,9 @@ export const durableQuorum: Invariant<RaftNode> = {
 
       if (durable.repair === undefined) intactLength.set(id, lastIndex(durable))
       // The node's membership after and before this event, each with the index of its entry.
-      const after = newestMembership(state)
-      const before = previousMemberships.get(id) ?? after
-      previousMemberships.set(id, after)
+      const current = newestMembership(state)
+      const previous = previousMemberships.get(id) ?? current
+      previousMemberships.set(id, current)
 
       if (index <= checkedThrough || state.role !== 'leader') return undefined
       checkedThrough = index
@@ -366,15 +367,15 @@ export const durableQuorum: Invariant<RaftNode> = {
       }
 
       // Normally the entry needs a quorum of the membership from before this event.
-      if (isOnQuorum(before, index)) return undefined
+      if (isOnQuorum(previous, index)) return undefined
 
       // But the membership may change in the middle of an event. For example, all this can happen in one:
       //
-      // 1. An acknowledgement commits entry 1, a joint membership (`before`), which needs a quorum of that membership.
-      // 2. The leader therefore appends the final membership (`after`), which takes effect at once.
+      // 1. An acknowledgement commits entry 1, a joint membership (`previous`). That needs a quorum of that membership.
+      // 2. The leader therefore appends the final membership (`current`), which takes effect at once.
       // 3. Another acknowledgement commits entry 2 (`index`), which now needs only a quorum of the final membership.
-      if (isOnQuorum(before, before.index) && isOnQuorum(after, index)) return undefined
-      return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(before.membership)}`
+      if (isOnQuorum(previous, previous.index) && isOnQuorum(current, index)) return undefined
+      return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(previous.membership)}`
     }
   },
 }
@@ -415,7 +416,7 @@ export const electedByQuorum: Invariant<RaftNode> = {
       if (before?.term !== term || before.vote !== vote) {
         seen.set(id, { term, vote })
         if (vote !== undefined) addVote(id, term, vote)
-        // One sync may have saved several votes, of which the disk's state shows only the last.
+        // One sync may have saved several votes. The disk's state shows only the last, so add those in `durableVotes`.
         for (const earlier of durableVotes) addVote(id, earlier.term, earlier.vote)
       }
 

@@ -38,21 +38,23 @@ export async function restore<State, Command, Result, Piece, Effect>(
   // another backup, thus have another ID, and are refused as peers.
   const cluster = sha256(encodeUtf8(`${freshCluster.cluster} ${backupDigest}`)).slice(0, 16)
 
-  // Each consensus engine has its own way to start from a snapshot. `restored` returns the snapshot's ID and the
-  // journal's first record. It asks for the digest of the state only if the engine needs one.
+  // The backup becomes the snapshot at index 1 and term 1, as if the first log entry had produced it. Each consensus
+  // engine has its own way to start from there, so `restored` returns the snapshot's final ID and the journal's first
+  // record. It asks for the digest of the state only if the engine needs one.
   const { codec, restored, faultModel } = engines[engine]
-  const snapshot = restoredSnapshot(present(freshCluster.membership, 'there are members'))
-  const initialLog = restored(snapshot, () => backupDigest)
+  const firstSnapshotId = restoredSnapshot(present(freshCluster.membership, 'there are members'))
+  const initialLog = restored(firstSnapshotId, () => backupDigest)
 
   await inEmptyDirectory(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
-    // The old cluster may have run on after the backup, and used further IDs for its effects. This empty file tells the
-    // new cluster that it was restored, so that it skips those IDs.
+    // Each effect (work outside the state that a command requests) has an ID. The old cluster may have used further IDs
+    // after the backup. This empty file tells the new cluster that it was restored, so that it skips those IDs.
     throwIfError(disk.write(restoredMarker, 0, new Uint8Array()))
     await completed((done) => disk.sync(restoredMarker, done))
 
-    // Copy the backup into a snapshot file. After a failed write, the remaining chunks are skipped.
+    // Copy the backup into a snapshot file. `head`, `piece` and `end` each write a part, and return an error or
+    // undefined. After the first error, `??=` skips the remaining writes.
     const writer = new SnapshotWriter(disk, snapshotName(initialLog.snapshot), nativeChecksum)
     let failure = writer.head(initialLog.snapshot)
     const copiedDigest = await readBackup(file, (chunk) => {
@@ -93,7 +95,9 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
   let machine: ReplicatedMachine | undefined
   await mkdir(directory)
   try {
+    // No member runs this machine. So a halt just throws, and `enter` runs the storage's callbacks directly.
     machine = new ReplicatedMachine({ code, options, halt, enter: (call) => call() })
+    // The sink takes the bytes of a snapshot, and makes them the machine's state in `finish`.
     const sink = reportingErrors(machine.install(), explain)
     await readBackup(file, (bytes) => sink.write(bytes))
     // `prepare` works in steps, and returns true while more remain.

@@ -53,17 +53,17 @@ export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownCo
   // First, let some time pass unconditionally, so that members that were cut off or down can reconnect.
   context.advance(patience / 4, () => false)
 
-  // Then wait until the cluster has settled. A `Service` is the cluster as its clients see it at one moment, so
-  // `isReady` gets a new one after each event, and leaves the last one in `service`.
+  // Then wait until the cluster has settled. A `Service` is the cluster as its clients see it at one moment. The
+  // callback fetches a new one after each event, so if `advance` returns true, `service` is the settled cluster.
   let service: Service | undefined
-  const isReady = (): boolean => {
+  const refreshAndCheckService = (): boolean => {
     service = subjectRun.service?.()
     return service !== undefined && isSettled(service)
   }
-  const becameReady = context.advance(patience / 2, isReady)
+  const hasSettled = context.advance(patience / 2, refreshAndCheckService)
 
   // The slowdown is skipped if the cluster does not settle.
-  if (!becameReady || service === undefined) return
+  if (!hasSettled || service === undefined) return
   // It is also skipped if the run's other delays are already so long that they leave no time for slow disks.
   if (service.hasTimeToSpare === false) return
 
@@ -129,10 +129,10 @@ class SlowCluster<Simulated extends SimulatedNode> {
    */
   private keepDisksSlow(): void {
     const { world, slowdown } = this.context
-    const stream = world.draws.for('the slowdown')
+    const random = world.draws.for('the slowdown')
     const vary = (): void => {
       if (this.isOver) return
-      for (const { disk } of world.nodes.values()) disk.faults.syncTime = slowdown.syncTime * between(stream, 0.8, 1)
+      for (const { disk } of world.nodes.values()) disk.faults.syncTime = slowdown.syncTime * between(random, 0.8, 1)
       world.schedule.after(slowdown.syncTime, vary)
     }
     vary()
@@ -150,6 +150,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
     // The run's settings limit how many bytes may be in replication at once, and only one large write per sync would
     // fit. Large writes would therefore test that limit instead of the slow disks.
     const isSmall = true
+    // `act` runs the function as an event of that member's process.
     world.act(id, () => this.service.write(id, done, isSmall))
   }
 
@@ -159,6 +160,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
    */
   private awaitWrites(afterEvent: () => void): boolean {
     const { slowdown, patience, checks } = this.context
+    // The time allowed for each write: a part of the run's usual allowance, plus the time of the slow syncs.
     const limit = patience / 4 + syncsPerWriteMax * slowdown.syncTime
     checks.progress.markInForce()
     this.acknowledged = new Map()

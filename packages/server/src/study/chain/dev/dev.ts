@@ -33,11 +33,14 @@ const accounts = Object.keys(balances)
  * - The `Launcher` starts and stops the nodes.
  */
 export async function chainDev(options: ChainDevOptions): Promise<number> {
+  // The engine is the consensus protocol, such as proof of work.
   const { engine: name, dataDir, basePort } = options
   const engine = chainEngines[name]
   const directory = join(resolve(dataDir), name)
+  // `time` is when the chain began, in seconds since 1970. `blockInterval` is in milliseconds.
   const { time, blockInterval } = loadOrCreateTiming(directory, options.blockInterval)
   const chain: ChainSettings = { balances, blockInterval, time }
+  // The money is not real, so each signing key is simply derived from its owner's name.
   const keys = playKeys([...founders, ...joiners, ...accounts])
 
   // The command can end in many ways: the end of the input, Ctrl-C, a signal, or a node that stops. Each resolves this.
@@ -72,6 +75,7 @@ export async function chainDev(options: ChainDevOptions): Promise<number> {
   const startAndRunCommands = async (): Promise<void> => {
     const members = [...session.members.values()]
     await launcher.start(members)
+    // The command may have ended during the start, for example by Ctrl-C.
     if (launcher.isClosed) return
 
     // The height of the chain that the nodes have read from their disks. It is 0 for a new chain.

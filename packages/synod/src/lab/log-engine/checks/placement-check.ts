@@ -50,8 +50,8 @@ export class PlacementCheck<Simulated extends Sampled> {
   }
 
   /**
-   * How long the run must go on without faults. 30 election timeouts are enough for the recovery and for a first
-   * probation, which takes 10.
+   * How long the run must go on without faults: 2.5 × 12 = 30 election timeouts. The recovery takes 12 of them and a
+   * first probation 10, which leaves 8 in which rule 2 applies.
    */
   get calmTime(): Milliseconds {
     return 2.5 * recoveryTimeouts * this.cluster.electionTimeout
@@ -60,13 +60,14 @@ export class PlacementCheck<Simulated extends Sampled> {
   /** Samples the cluster now, checks it if it has been calm for long enough, and schedules the next sample. */
   run(): void {
     const { world } = this.context
-    const newest = this.bestInformedMember()
+    const bestInformed = this.bestInformedMember()
 
-    const isCalm = this.calm.sample(newest)
+    const isCalm = this.calm.sample(bestInformed)
     this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / samplesPerTimeout : 0
 
-    const leader = newest?.status.leader
+    const leader = bestInformed?.status.leader
     if (leader !== undefined && this.calmTimeouts > recoveryTimeouts) {
+      // Tell the simulator that this run has put the check to the test.
       this.settlingCheck.markInForce()
       this.checkMove(leader)
       this.checkHighestLeads(leader)
@@ -92,8 +93,8 @@ export class PlacementCheck<Simulated extends Sampled> {
     if (this.priorityOf(leader) <= this.priorityOf(previous))
       this.fail(`leadership moved from ${this.describe(previous)} to ${this.describe(leader)}`)
 
-    // Rule 2 takes the calm time beyond `recoveryTimeouts` as the probation that has been served. A new leader starts
-    // all probations again, so that part of the calm time is forgotten.
+    // A new leader starts all probations again. Rule 2 counts them from the end of the recovery, so go back to there.
+    // If leadership moves after 25 calm timeouts, for example, the count continues from 12.
     this.calmTimeouts = recoveryTimeouts
   }
 

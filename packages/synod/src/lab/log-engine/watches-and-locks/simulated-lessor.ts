@@ -93,7 +93,7 @@ export class SimulatedLessor {
 
   /**
    * Renews a lease as the server's keep-alive stream does, but without retries. `onTtl` receives the new TTL in
-   * seconds, `lostLease` if the lease is gone, or undefined if the request failed.
+   * seconds, `lostLease` (etcd's -1) if the lease is gone, or undefined if the request failed.
    *
    * There are three ways, in this order:
    * 1. Send a lease query to the leader at once. If that is not possible, or gives no result, go on.
@@ -107,6 +107,7 @@ export class SimulatedLessor {
       else onTtl(ttls[0])
     }
 
+    // Way 1. `renewWithoutRead` returns false if it cannot send the query, and then never calls `onResponse`.
     const isSent = usesQueries(id) && this.lessor.renewWithoutRead([id], onResponse)
     if (!isSent) this.renewWithRead(id, onTtl)
   }
@@ -116,13 +117,14 @@ export class SimulatedLessor {
     const { lessor, member } = this
 
     const afterRead = (): void => {
-      // `renewHere` returns undefined if this member cannot renew the lease itself, and must ask the leader. `ask` does
-      // that through the log. `askAfterRead` tries a lease query first.
+      // Way 2. `renewHere` returns undefined if this member cannot renew the lease itself.
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
+      // Otherwise way 3. `askAfterRead` tries a lease query before the log, and `ask` uses only the log.
       if (seconds !== undefined) onTtl(seconds)
       else if (usesQueries(id)) lessor.askAfterRead('leaseRenew', id, onTtl)
       else lessor.ask('leaseRenew', id, onTtl)
     }
+    // A read ends in `readable` or `failed`. Only writes use `applied`.
     member.replica.read({ readable: afterRead, applied: ignore, failed: () => onTtl(undefined) })
   }
 }

@@ -5,7 +5,8 @@ import { Connection, MemberWatches, type WatchedWorld, type WatchResponse } from
 
 // Simulated clients that check that watches miss nothing and repeat nothing. A run uses `WatchingClients`, which
 // creates one `WatchingClient` for each watched key. A client reaches a member's watches (`MemberWatches`) through a
-// `Connection`, which delays the responses.
+// `Connection`, which delays the responses. The `world` is the simulation around them: it has the random numbers and
+// the timers, and records in `revisions` which changes the members have applied.
 
 /** The longest delay of a response in milliseconds. The clients take these in turn, so every other one is slow. */
 const latencies = [20, 4000] as const
@@ -48,9 +49,9 @@ class WatchingClient {
     }
 
     this.connection?.close()
-    const up = world.up()
-    // `choose` needs at least one alternative. If no member is running, the client stays without a connection.
-    const id = up[choose(world.random, Math.max(1, up.length))]
+    const runningIds = world.up()
+    // `choose` draws an integer below a positive bound. If no member is running, the client stays without a connection.
+    const id = runningIds[choose(world.random, Math.max(1, runningIds.length))]
     const member = id === undefined ? undefined : members.get(id)
     this.connection = member === undefined ? undefined : this.connect(member)
   }
@@ -67,6 +68,7 @@ class WatchingClient {
     const member = new MemberWatches(machine, neverSchedule)
     const connection = this.connect(member, worldWithoutDelays)
 
+    // Each call of `work` does one step of sending the missed events, and returns true if more remain.
     let hasWork = true
     while (hasWork) hasWork = member.watches.work()
     connection.sendProgress()
@@ -99,6 +101,7 @@ class WatchingClient {
       return
     }
 
+    // The response has events by revision, or is a progress notification. Both cover the revisions up to `through`.
     const changes = response.type === 'events' ? response.changes : new Map<number, readonly Change[]>()
     if (this.nextRevision === 0) {
       // The watch begins at its first event, or just after its first progress notification.
@@ -111,7 +114,7 @@ class WatchingClient {
         this.fail(`receives revision ${revision} after it has received all revisions below ${this.nextRevision}`)
     }
 
-    // The response covers every revision up to `through`, including those for which it has no events.
+    // Compare every revision that the response covers, including those for which it has no events.
     for (; this.nextRevision <= response.through; this.nextRevision++) {
       // Tell the simulator that this run has put the check to the test.
       this.world.check.markInForce()
