@@ -38,14 +38,18 @@ export class Upgrader {
    * Switches to `version`, as the log entry `entry` demands. The entry also gives the `time`, and the version's `kind`.
    * Throws if this member's code cannot follow the switch.
    *
-   * The migration takes a command number, and passes through the guard like a command. If it throws, the cluster stays
-   * at its version. The guard remembers that, so the migration fails in every replay too, even after its code has been
-   * fixed or removed.
+   * There are three cases:
+   *
+   * 1. No command has been applied yet. There is nothing to migrate, so the state begins anew at `version`.
+   * 2. The migration runs for the first time, or has succeeded before. It takes a command number, and passes through
+   *    the guard like a command. If it throws, the cluster stays at its version.
+   * 3. The guard knows that the migration has failed, as in a replay of the log. It must then fail again, even if its
+   *    code has since been fixed or removed. So this member's code need not have the version at all.
    */
   upgrade(entry: Entry, version: number, time: number, kind: string): void {
     const { code, guard, observer } = this.parts
 
-    // This code need not support the version of a migration that is known to fail, so the checks are skipped for it.
+    // Case 3. It skips both checks of this member's code: `checkKind` here, and `hasMigration` below.
     const isKnownToFail = this.state.commands > 0 && guard?.isRejected(this.state.commands + 1) === true
     // `checkKind` throws if the log and this code disagree about the kind. Its first argument is for the message.
     if (!isKnownToFail) code.checkKind('the log', version, kind)
@@ -58,6 +62,7 @@ export class Upgrader {
     const hasMigration = code.kinds.get(version) === kind
     if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
+    // The runner calls the function as it would a command. If that throws, the outcome has the type `thrown`.
     const transaction = this.runner.beginTransaction(entry, version, time)
     const outcome = this.runner.runUserCode(entry, transaction, (context) => {
       // After the check above, the migration can be missing only if it is known to fail.
@@ -84,7 +89,7 @@ export class Upgrader {
    */
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
-    // The runner needs a log entry, so make one up.
+    // The runner needs a log entry, so make one up, with no operations `done` and no time or random seed (`inputs`).
     const entry = { index: 0, done: 0, inputs: undefined }
     const transaction = this.runner.beginTransaction(entry, version, time)
 
@@ -99,12 +104,13 @@ export class Upgrader {
    */
   private startEmptyAt(version: number, time: number): void {
     const { code, observer } = this.parts
+    // Only code whose versions are all older than `version` is unable to follow.
     if (code.isOlderThan(version)) throw code.unsupported(version)
 
     this.state.setVersion(version)
     // `clockMax` is the latest time that a `Date` can represent.
     this.state.clock = Math.min(time, clockMax)
-    // This code may have only later versions. It then cannot create the initial state, and waits for a further upgrade.
+    // Code that has only version 3, for example, cannot create the state of version 2. It waits for the next upgrade.
     if (!this.state.isSupported) return
 
     this.state.storage.reset(version)

@@ -102,7 +102,8 @@ export interface StoreObserver extends ChangeObserver {
  *
  * `ReplicatedStore` calls `beginFor` for each decided operation. Most finish at once. A _long_ operation, which deletes
  * or compares many keys, continues in steps through `proceed`, so that it does not block the event loop. Such work is
- * written as a generator (`Steps`) that yields between steps.
+ * written as a generator (`Steps`) that yields between steps. A `Pace` counts the work of one request, and says when a
+ * step is full. `finish` runs all steps without a pause.
  *
  * An operation takes this path:
  *
@@ -111,8 +112,9 @@ export interface StoreObserver extends ChangeObserver {
  *     runOrDefer    keeps the steps of a deletion, a transaction or a lease's end, and runs them now unless it is long
  *     proceed       runs the next step, and commits the revision after the last
  *
- * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
- * fills in the pairs of its result afterward, so that reading them delays no other operation.
+ * A "pair" is a key with its value, as a result returns it. A `PairBudget` limits the pairs in one result, so that they
+ * cannot exhaust the heap. A read or an operation may also be given a `LateReader`, which fills in the pairs of its
+ * result afterward, so that reading them delays no other operation.
  */
 export class Store {
   readonly table: KeyTable = new KeyTable()
@@ -135,9 +137,11 @@ export class Store {
   /** The revision of the last compaction, or 0 if there was none. Earlier revisions can no longer be read. */
   compacted = 0
   /**
-   * Whether snapshots include the deletions that were made in the revision `compacted`. A watch that starts at that
-   * revision must see them. A snapshot may include them only if every member still has them, which is guaranteed for a
-   * compaction at cluster level 2 or higher (see `level`). At lower levels, loading a snapshot drops them.
+   * Whether snapshots include the deletions that were made in the revision `compacted`. Suppose that revision 10
+   * deleted a key, and the store is then compacted at 10. A watch may still start at 10, and must see that deletion.
+   *
+   * A snapshot may include such deletions only if every member still has them, which is guaranteed for a compaction at
+   * cluster level 2 or higher (see `level`). At lower levels, loading a snapshot drops them.
    */
   sharesCompactedRevision = false
   /** Counts the keys deleted on this member, to limit the size of a step. The count is not replicated. */
@@ -246,7 +250,10 @@ export class Store {
     return yield* transactions.read(request, now, pairBudget, pace)
   }
 
-  /** The state that reads see: the newest revision, without the changes of an operation in progress. */
+  /**
+   * The state that reads see: the newest revision. An operation in progress has already appended its changes to the
+   * log, so reads stop at `end`, the place of the first such change.
+   */
   private get committedMoment(): Moment {
     return { revision: this.revision, compacted: this.compacted, end: this.writer.committedEnd }
   }
@@ -533,7 +540,10 @@ export class Store {
     return this.runOrDefer(this.endLease(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
   }
 
-  /** An expiration has no effect if the lease was granted again, or if a later leader has taken over. */
+  /**
+   * An expiration names the grant that has run out (`grantedAt`), and the `term` of the leader that proposed it. It has
+   * no effect if the lease was granted again since, or if a later leader has taken over.
+   */
   private mayExpire(lease: Lease, { grantedAt, term }: LeaseExpireOperation): boolean {
     return lease.grantedAt === grantedAt && term >= this.leases.term
   }
@@ -549,8 +559,7 @@ export class Store {
   /** Ends a lease and deletes its keys in key order, all in one revision. */
   private *endLease(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
     yield* this.writer.deleteAll(keysInOrder(this.table, lease.attached))
-    // Complete the revision now, so that the result below has the new number. `commit` can pass a result through for
-    // its caller, but there is none yet.
+    // Complete the revision now, so that the result below has the new number. `commit` only returns its argument.
     this.writer.commit(undefined)
 
     this.leases.end(lease)

@@ -12,12 +12,17 @@ import type { CallObserver } from './observed-call.ts'
 import { RateLimitedWarning } from './rate-limited-warning.ts'
 import { isForOneKey, loginName, userOf } from './request-details.ts'
 
+/** The parts of the etcd server that the warnings use. `Needs` picks them by name. */
 type Parts = Needs<'config' | 'member' | 'access'>
 
 // Warnings about single requests: large deletions, failed logins and slow requests. Each kind has a
 // `RateLimitedWarning`, which logs it at most once a second, and computes its fields only then. Its `job` catches and
 // logs an exception in an observer, so that the request does not fail.
+//
+// An `OnCall` is a hook that gets each new call with its encoded request. It may return an _observer_, which is told
+// how that call ends: `responded`, `failed` or `abandoned`.
 
+/** The arguments of `warn` are the time, the request's duration and the fields. Only slow requests have a duration. */
 const noDuration = undefined
 
 /** Logs failed logins and slow requests with their client. */
@@ -38,6 +43,7 @@ export function warnOfLargeDeletions(
   // its two branches has run.
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
     warning.warn(performance.now(), noDuration, () => {
+      // `rpcAt` finds the gRPC method, which turns the encoded request into fields for the log.
       const summary = rpcAt(call.path).summarize(config, request, succeeded)
       // Of a transaction, show only the deletions. Any other request has no list of operations, and is shown whole.
       const operations = summary.operations?.filter(({ type }) => type === 'delete')
@@ -59,13 +65,13 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
     const request = Buffer.from(message)
     return {
       job: warning.job,
-      failed: (error) => {
-        const isBadLogin = error === errors.wrongPassword.message || error === errors.noPasswordUser.message
+      failed: (errorText) => {
+        const isBadLogin = errorText === errors.wrongPassword.message || errorText === errors.noPasswordUser.message
         if (!isBadLogin) return
         warning.warn(performance.now(), noDuration, () => {
           const user = loginName(member.store.users.users, request)
           if (user === undefined) return { client: call.peer, why: 'unknown user' }
-          const why = error === errors.wrongPassword.message ? 'wrong password' : 'the user has no password'
+          const why = errorText === errors.wrongPassword.message ? 'wrong password' : 'the user has no password'
           return { client: call.peer, user, why }
         })
       },
@@ -75,6 +81,8 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
 
 /** Returns the hook that times the calls of one method, or undefined if that method is not timed. */
 function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
+  // `timed` is 'all' or 'sample', or undefined for a method that is slow by design, such as one that hashes a password.
+  // `hasRange` is set if the method's request names either one key or a range of keys.
   const { timed, hasRange = false } = rpc
   if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined
 

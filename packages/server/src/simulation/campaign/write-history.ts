@@ -4,11 +4,11 @@ import { nativeChecksum } from 'synod/internal/runtime'
 import { violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// At the end of a seed of `synod simulate server`, the store's history of the keys under `kv/` must match what the
-// clients were told. The workloads have listed their acknowledged writes in `trial.writes`, and the values of their
+// A `Trial` is one run of `synod simulate server`. At its end, the store's history of the keys under `kv/` must match
+// what the clients were told. They have listed their acknowledged writes in `trial.writes`, and the values of their
 // rejected ones in `trial.rejectedValues`.
 //
-// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+// `trial.markInForce` asserts nothing. It only records that the run has put a guarantee to the test.
 
 /** A put or a deletion, in the form in which the simulation records it. */
 export interface Write {
@@ -34,7 +34,8 @@ export async function readHistory(trial: Trial): Promise<readonly Write[]> {
   const compactedRevision = await findCompactedRevision(trial, client)
   const firstKept = compactedRevision + 1
 
-  // The store no longer has the compacted revisions, so those come from the simulation's own record.
+  // The history has two parts. The revisions up to the compaction come from `site.history`, the simulation's own record
+  // of what the members have applied. The later ones come from the store, through a watch.
   const history: Write[] = []
   for (let revision = 1; revision < firstKept; revision++) {
     for (const { key, checksum } of trial.world.site.history.changesAt(revision))
@@ -48,7 +49,10 @@ export async function readHistory(trial: Trial): Promise<readonly Write[]> {
   return history
 }
 
-/** The revision of the last compaction, or 0 if there was none. A watch from revision 1 fails with that number. */
+/**
+ * The revision of the last compaction, or 0 if there was none. To learn it, this starts a watch from revision 1. After
+ * a compaction, that fails with `Compacted`, which has the revision as `oldest`.
+ */
 async function findCompactedRevision(trial: Trial, client: Client): Promise<number> {
   const watch = client.watch({ prefix: 'kv/' }, { from: 1 })
   try {
@@ -56,6 +60,7 @@ async function findCompactedRevision(trial: Trial, client: Client): Promise<numb
     await watch.return()
     return 0
   } catch (error) {
+    // Only a run with a `compaction` fault may be compacted. In any other, the error is a bug, and is passed on.
     if (error instanceof Compacted && trial.mayBeCompacted) return error.oldest
     throw error
   }

@@ -6,8 +6,12 @@ import type { Original } from './redirect.ts'
 
 // If simulated processes share an `EventTarget`, each listener must run in the process that added it, and only while
 // that process can run. So every listener that the test's code adds is wrapped in a `Delivery`, whose function
-// `deliver` is registered in its place. `userProcess` returns the running process, if it runs the test's code.
+// `deliver` is registered in its place.
+//
+// `running.getStore()` returns the simulated process whose code is running, if any. `userProcess()` does the same, but
+// only if that process runs the test's code, and not a cluster member.
 
+/** `Original` is the type of a function with any arguments. */
 type EventListener = Original | { handleEvent: Original }
 type EventOptions = boolean | { readonly capture?: boolean } | null | undefined
 /** Processes that run the same code may add the same function, so each process has its own delivery. */
@@ -42,6 +46,7 @@ function deliveriesOf(target: object, listener: EventListener, key: string): Del
 function deliveryOf(process: Process, target: object, key: string, listener: EventListener): Delivery {
   const deliveries = deliveriesOf(target, listener, key)
   const existing = deliveries.get(process)
+  // A delivery is canceled when its process removes the listener, and then cannot be used again.
   if (existing?.isCanceled === false) return existing
 
   const delivery = new Delivery(
@@ -55,6 +60,7 @@ function deliveryOf(process: Process, target: object, key: string, listener: Eve
 
 /** Patches `EventTarget`, and with it `AbortSignal`, so that listeners run in the process that added them. */
 export function isolateEventTargets(): void {
+  // The last argument of `replace` gets the original method, and returns the method that takes its place.
   replace(
     EventTarget.prototype,
     'addEventListener',
@@ -82,6 +88,7 @@ export function isolateEventTargets(): void {
           original.call(this, type, listener, options)
           for (const { deliver } of deliveries?.values() ?? []) original.call(this, type, deliver, options)
         } else {
+          // Canceling also drops the events that still wait for the process to resume from a pause.
           delivery.isCanceled = true
           original.call(this, type, delivery.deliver, options)
         }

@@ -32,13 +32,17 @@ export interface GeneratorParts<P extends Participant, Env extends EnvironmentOf
  *
  * Each position in the array is a _slot_. Larger values are stored elsewhere, and appear here only by their IDs:
  *
- * - A node's slot holds a _component_, the ID of its memory, timers and disk.
+ * - A node's slot holds a _component_, the ID of its memory, timers and disk. The nodes come first, so a `slot` is also
+ *   a node's index.
  * - The _history_ is the ID of what the properties remember of the nodes' outputs, such as their decisions.
  * - An _envelope_ is the ID of a message.
  *
  * The _bounds_ are the user's limits on the search, and the _budget_ counts the events that they limit, such as
- * crashes. A _local event_ is any event at a node other than the delivery of an envelope, such as a timeout. A
- * _transition_ is an event's effect on its node.
+ * crashes. `budget.allowOrRecordRefusal` says whether one more such event is allowed. If not, it notes the refusal for
+ * the search's report of what it has left out.
+ *
+ * A _local event_ is any event at a node other than the delivery of an envelope, such as a timeout. A _transition_ is
+ * an event's effect on its node. `eventId` packs an event's kind and its envelope or number into one integer.
  *
  * Every successor is built in the same steps. For example, to deliver an envelope to node 1:
  *
@@ -100,6 +104,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
     // An ordered network keeps its queues in slots, and has no bit set.
     if (this.system.network === 'ordered') return this.bitsStart
 
+    // One bit for each envelope, rounded up to whole 32-bit integers.
     const bitWords = (this.transitions.envelopes.size + 31) >>> 5
     return this.bitsStart + bitWords
   }
@@ -127,6 +132,7 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
       }
     }
 
+    // Each of the same envelopes may also be lost or duplicated, if the bounds allow that.
     if (losses !== 0) this.visitLosses(state, count, visit)
     const duplicateCounter = transitions.budget.duplicate
     if (duplicateCounter !== undefined) this.visitDuplicates(state, count, duplicateCounter, visit)
@@ -172,8 +178,8 @@ export class StateGenerator<P extends Participant, Env extends EnvironmentOf<P>,
   private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
     const { budget } = this.transitions
     const counter = budget.loss
-    // A refusal is reported to the user as something that the search has left out. So the budget is asked only if there
-    // is a message to lose. Without a counter, losses are not limited.
+    // Without a counter, losses are not limited. With one, the budget is asked only if there is a message to lose, so
+    // that it records no refusal of a loss that could not have happened.
     if (counter !== undefined && count > 0 && !budget.allowOrRecordRefusal(state[this.budgetSlot] ?? 0, counter)) return
 
     for (let i = 0; i < count; i++) {

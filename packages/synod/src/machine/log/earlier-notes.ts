@@ -4,7 +4,8 @@
  * - _notes_, which are messages that members send each other through the log, such as votes
  * - _inputs_, which begin every entry, and have the time and the random seed for its commands
  *
- * This form is used at cluster levels 0 and 1, where earlier-encoding.ts puts the text into a dummy command.
+ * This form is used as long as the cluster may have members of a release before 0.2.0 (cluster levels 0 and 1).
+ * earlier-encoding.ts then puts the text into a dummy command.
  *
  * @module
  */
@@ -21,7 +22,8 @@ const nothing: JsonOperation = { type: 'nothing' }
 export function noteText(operation: JsonOperation): string {
   if (operation.type !== 'compare') return JSON.stringify(operation)
 
-  // In JSON, `resetsSum` is named `reset`, and `isUrgent` does not exist.
+  // A `compare` note asks all members for a checksum of their state. It is the only one whose JSON form has other
+  // fields than the operation: `resetsSum` is named `reset`, and `isUrgent` does not exist.
   return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
 }
 
@@ -59,14 +61,17 @@ function isValid(fields: Fields): boolean {
       const { time, seed } = fields
       return Number.isSafeInteger(time) && typeof seed === 'string'
     }
+    // Without a `time`, a request for the voters' wall clocks. With one, a response to the request `id`.
     case 'clock': {
       const { id, time } = fields
       return Number.isSafeInteger(id) && (time === undefined || Number.isSafeInteger(time))
     }
+    // The number of voters, and the numbers of the commands that one member has rejected and applied.
     case 'votes': {
       const { voters, rejected, applied } = fields
       return Number.isSafeInteger(voters) && areIntegers(rejected) && areIntegers(applied)
     }
+    // Further checksums (`content` and `extra`) of a state that the member has reported with this `index` and `sum`.
     case 'content': {
       const { index, sum, content, extra = [] } = fields
       return areIntegers([index, sum]) && isSum(content) && Array.isArray(extra) && extra.every(isSum)

@@ -3,7 +3,7 @@
  * what each operation means.
  *
  * The _cluster level_ is a number that rises once all members run a newer release. From level 2 on, every operation is
- * written as in the table below. At lower levels, some operations are written as in earlier-encoding.ts instead.
+ * written as in `encodings` below. At lower levels, some are written as in earlier-encoding.ts instead.
  *
  * `u8`, `u32` and `u53` are unsigned integers of that many bits, and a `flag` is a boolean.
  *
@@ -91,8 +91,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       return input.flag() ? { ...inputs, lineage: input.text() } : inputs
     },
   },
-  // The next three are messages between members: about their wall clocks, about comparing their states, and about
-  // whether a command that has thrown counts as rejected.
+  // Without a `time`, asks the voters for their wall clocks. With one, responds to the request `id`.
   clock: {
     kind: 11,
     needs: 'plainEncoding',
@@ -103,6 +102,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'clock', id: input.u53(), time: input.flag() ? input.u53() : undefined }),
   },
+  // Asks all members for a checksum of their state.
   compare: {
     kind: 12,
     needs: 'plainEncoding',
@@ -112,6 +112,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'compare', resetsSum: input.flag(), isUrgent: input.flag() }),
   },
+  // A command may throw on only some members, so they vote on its outcome. The lists hold the numbers of commands.
   votes: {
     kind: 13,
     needs: 'plainEncoding',
@@ -141,6 +142,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { level }) => out.u53(level),
     read: (input) => ({ type: 'raise', level: input.u53() }),
   },
+  // Like `fire`, but does nothing once the user's machine has switched to another version.
   fireInVersion: {
     kind: 16,
     needs: 'keptTimers',
@@ -156,6 +158,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
       isAmongDialects: input.flag(),
     }),
   },
+  // The timers with this command are suspended while some member's code lacks the command, and resumed afterward.
   suspendTimers: {
     kind: 17,
     needs: 'keptTimers',
@@ -168,6 +171,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { command }) => out.text(command),
     read: (input) => ({ type: 'resumeTimers', command: input.text() }),
   },
+  // A timer whose command has thrown is kept, until it is retried or dropped by its name.
   retryTimers: {
     kind: 19,
     needs: 'keptTimers',
@@ -180,6 +184,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { names }) => writeTexts(out, names),
     read: (input) => ({ type: 'dropTimers', names: readTexts(input) }),
   },
+  // Sets for how many milliseconds idempotency keys are kept.
   retainKeys: {
     kind: 21,
     needs: 'sharedKeyRetention',
@@ -189,14 +194,16 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'retainKeys', retention: input.u53(), time: input.u53() }),
   },
-  // The next three are used if only the leader runs commands, and logs what they did (`execution: 'leader'`).
+  // The next three are used if only the leader runs commands (`execution: 'leader'`). A run records what one did.
   run: { kind: 22, needs: 'runs', write: writeRun, read: readRun },
+  // Responds to a call whose command need not run, because it already has an outcome or must be refused.
   repeat: {
     kind: 23,
     needs: 'runs',
     write: (out, { command }) => writeCommand(out, command),
     read: (input) => ({ type: 'repeat', command: readCommand(input) }),
   },
+  // The leader `executor` is about to run these timers. If one of them crashes it, the next leader can tell.
   attemptTimers: {
     kind: 24,
     needs: 'runs',

@@ -41,6 +41,7 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
     if (neededRule !== undefined && !readers.rules[neededRule])
       throw new Malformed('an operation needs a higher cluster level')
 
+    // The operation as it stands in the log, which may be a disguise (see below).
     const written = readWritten(input)
 
     // A client's batch is parsed here only so that a malformed one throws.
@@ -62,14 +63,17 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   // This throws if the text is not a valid value.
   decodeValue(text)
 
+  // An honest proposer adds its clock's `time` to a command only once the machine has a version.
   if (time !== undefined && version === 0) throw new Malformed('a command has a time before the first version')
+
+  // `key` is the caller's idempotency key, and `client` is set for a call from `connect()`. Both are new in level 1.
   const hasKeyOrClient = key !== undefined || client !== undefined
   if (hasKeyOrClient && !rules.keysAndClients) throw new Malformed('a command needs level 1')
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')
   if (client !== undefined && !isClientCall(client)) throw new Malformed('a command has an invalid client')
 
-  // An old build, which knows no strict commands, cannot run once the machine has a version or the cluster has
-  // reached the level with `plainEncoding`. From then on, it no longer matters what the members claim.
+  // An old build is one that knows no strict commands. Each of three facts rules it out: all members claim to know
+  // them, the machine has a version, or the cluster has reached the level with the rule `plainEncoding`.
   const mayHaveOldBuild = !allKnowStrict && version === 0 && !rules.plainEncoding
   if (!mayHaveOldBuild) return command
 

@@ -32,8 +32,8 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
 }
 
 /**
- * Keeps an immutable state in memory. A command computes `next`, a commit makes that the state, and a rollback forgets
- * it.
+ * Keeps an immutable state in memory. `apply` and `migrate` only compute `next`. The member then calls either `commit`,
+ * which makes that the state, or `rollback`, which forgets it.
  *
  * The state must survive a snapshot unchanged. Either the machine has its own `snapshot` format, or the state must be
  * plain JSON. To _seal_ a state is to freeze it and, if it must be JSON, to check that JSON restores it exactly.
@@ -56,8 +56,10 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   private isSealed = false
   /** A cache for `initialShape`. */
   private readonly shapes = new Map<Definition, Shape>()
+  /** All versions that this code has, oldest first. */
   private readonly definitions: readonly Definition[]
   private readonly checksum: Checksum
+  /** `rules.command` always has the rules of the command that is being applied, such as whether it is strict. */
   private readonly rules: RulesInForce
 
   constructor(definitions: readonly Definition[], checksum: Checksum, rules: RulesInForce) {
@@ -180,6 +182,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     this.nextDefinition = this.definition
   }
 
+  /** Replaces the state with the initial state of this version. */
   reset(version: number): void {
     const definition = this.definitionFor(version)
     const state = definition.initial()
@@ -188,6 +191,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     this.replace(definition, state)
   }
 
+  /** Starts the checksum that members compare. `canonicalText` sorts the keys, so equal values give equal texts. */
   digest(): DigestSource {
     const { definition, state } = this
     // Members with equal states may write different snapshots, if the machine's own format has changed between their
@@ -200,6 +204,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     return new PieceSource(this.serialize(this.definition, this.state, plainText))
   }
 
+  /** Returns a sink for a snapshot's bytes. Once it has all of the snapshot's pieces, it replaces the state. */
   install(version: number): SnapshotSink {
     const definition = this.definitionFor(version)
     const sink = new PieceSink((pieces) => this.replace(definition, restoreState(definition, pieces)))

@@ -53,8 +53,11 @@ export function isClientCall({ id, sequence, lowest, since }: ClientCall): boole
 /**
  * The records of all clients. The least recently used one is evicted first.
  *
- * For storage, each record is one _page_, a text with a numeric ID. The ID is the number of the client's latest
- * command, so the order of the pages is the order of use. Page 0 has the horizon.
+ * A record's `outcomes` are keyed by the client's own sequence numbers. Its `latest` is a number of the other kind: the
+ * position of the client's latest command among all of the cluster's commands.
+ *
+ * For storage, each record is one _page_, a text whose ID is the record's `latest`. So the order of the pages is the
+ * order of use, and each new command moves its client's record to another page. Page 0 has the horizon.
  */
 export class Clients implements Paged {
   /** The total length of the outcomes, with their overhead. */
@@ -102,17 +105,17 @@ export class Clients implements Paged {
    * Returns the stored outcome of the call, or else applies it with `attempt.apply` and stores the outcome. Nothing
    * changes if `attempt` throws. `appliedCount` is how many commands the cluster has applied before this call.
    *
-   * Under PBFT, pass the call's hash as `digest`. It affects only `isVerified`, not the replicated state or the
-   * outcome.
+   * Under PBFT, pass the call's hash as `digest`. It is kept in `record.digests`, to tell a true retry from a forged
+   * call with the same sequence number. That affects only `isVerified`, not the replicated state or the outcome.
    */
   once(call: ClientCall, appliedCount: number, attempt: Attempt, digest?: string): Outcome {
     const { id, sequence, lowest } = call
     const record = this.records.get(id) ?? newRecord(id, this.horizon)
 
-    const known = record.outcomes.get(sequence)
-    if (known !== undefined) {
+    const storedText = record.outcomes.get(sequence)
+    if (storedText !== undefined) {
       // This is a retry. `conclude` counts it as a command, without running it.
-      const repeated = attempt.conclude(parseOutcome(known))
+      const repeated = attempt.conclude(parseOutcome(storedText))
       if (digest !== undefined && record.digests?.get(sequence) === digest) this.verified.add(repeated)
       return repeated
     }
@@ -152,8 +155,9 @@ export class Clients implements Paged {
   }
 
   private markChanged(record: ClientRecord): void {
+    // `text` caches the record's page.
     record.text = undefined
-    // Only at the first change since the last save is `latest` still the ID of the saved page.
+    // Remember which page is on disk, so that `takeUnsaved` can delete it. That is `latest` before the first change.
     if (this.unsaved?.has(record) === false) this.unsaved.set(record, record.latest)
   }
 
@@ -238,7 +242,7 @@ export class Clients implements Paged {
       // The record has been used or evicted since it was saved. Either way, its old page is obsolete.
       if (savedId > 0) changes.push([savedId, undefined])
 
-      // An eviction has moved the horizon.
+      // A record that still exists gets its new page. For an evicted one, the horizon has moved and is saved instead.
       const isEvicted = this.records.get(record.id) !== record
       changes.push(isEvicted ? [horizonPage, String(this.horizon)] : [record.latest, textOf(record)])
     }

@@ -23,7 +23,7 @@ export interface SystemOptions {
 const signersPerClient = 10
 /** `loadRecords` pauses after this many pages. */
 const pagesPerStep = 256
-/** A page's name consists of its _kind_, which says to which table it belongs, and its number. */
+/** A page's name, such as `timers:17`, consists of its _kind_, which says to which table it belongs, and its ID. */
 const pageName = /^(keys|timers|events|clients|signers|used-keys|waiting-timers|failed-timers):(\d+)$/
 
 export function isPageName(name: string): boolean {
@@ -43,7 +43,7 @@ export class SystemState {
   readonly clients: Clients
   /** The records of the clients that sign their calls. */
   readonly signers: Clients
-  /** The tables of keys and timers, by the kind of their pages. */
+  /** The tables of keys and timers, by the kind of their pages. Each row of such a table has a name and a time. */
   private readonly tables: ReadonlyMap<string, TimedTable>
   /** Everything that has pages, each with its kind, in the order of a snapshot. */
   private readonly paged: readonly (readonly [string, Paged])[]
@@ -61,8 +61,10 @@ export class SystemState {
 
     const { keys, timers, events, clients, signers } = this
     this.tables = new Map([
+      // A key is stored with the time of its first use. At earlier cluster levels, it was stored with its expiry.
       ['keys', keys.byExpiry],
       ['used-keys', keys.byUse],
+      // A timer is pending until it fires, waits while some member's code lacks its command, and fails if that throws.
       ['timers', timers.pending],
       ['waiting-timers', timers.waiting],
       ['failed-timers', timers.failed],
@@ -88,6 +90,7 @@ export class SystemState {
     // could otherwise keep deleted data readable in every later backup.
     const currentPagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
+    // For each kind, `texts[i]` is the text of the page `ids[i]`.
     const parts = this.paged.map(([kind, part]) => ({ kind, ...currentPagesOf(part) }))
 
     function* pages(): Generator<string> {

@@ -2,8 +2,9 @@
  * Opens a member's data directory at startup: checks who owns it, restores the consensus engine from the journal, and
  * loads the snapshot. The function `open` lists the steps.
  *
- * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. A step
- * handles a problem in one of three ways:
+ * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. If the
+ * operation fails, `waitOrThrow` throws its error, whereas `waitFor` returns it. A step handles a problem in one of
+ * three ways:
  *
  * - If the member cannot use the directory, for example because it is another member's, the step returns a `Halt`: the
  *   reason why the member must stop. The test `'code' in result` recognizes a `Halt`.
@@ -90,7 +91,8 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory
   snapshots.files.add(names)
 
   const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
-  // The watermarks record how far the journal had been written. The scan has the records that it holds now.
+  // The _watermarks_ record how far the journal had been written. The _scan_ has the records that it holds now. If the
+  // scan ends before the watermarks do, records were lost.
   const watermarks = yield* readWatermarks(parts, identity)
   const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
@@ -206,6 +208,7 @@ function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Ta
   // another disk. The `peers` file records that confirmation. So an intact file without it proves that the member never
   // took part. A missing or damaged file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
+  // A "full file" holds a complete snapshot, as opposed to an incremental one.
   const hasSnapshot = names.some(isFullFile)
   if (!isUnused || hasSnapshot) return undefined
 
@@ -254,6 +257,10 @@ function lacksIdentity(contents: string, missing = 'that file'): Halt {
   )
 }
 
+/**
+ * Makes the directory this member's. It writes a journal whose only record has the initial membership, and then the
+ * files that identify the member. `introducers` are the peers through which it joins a running cluster, if it does.
+ */
 function* format({ core, directory, journal, codec }: StartupParts, names: readonly string[]): Task<Claimed> {
   const { cluster, self, diskId, membership, introducers } = core.options
   const identity = { cluster, self, diskId, protocol: codec.protocol }
@@ -289,9 +296,11 @@ function* readJournal(
   watermarks?: StoredWatermarks,
 ): Task<Scan<unknown> | Halt> {
   const { journal, run } = parts
-  const expected = expectedPosition(watermarks)
-  const scan = yield* waitFor<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
-  // A journal that could be read may still contain a file from another directory, which is an error too.
+  // If the journal ends before this position, the scan reports that in `lostEnd`.
+  const expectedEnd = expectedPosition(watermarks)
+  const scan = yield* waitFor<Scan<unknown> | Error>((done) => journal.open(names, done, run, expectedEnd))
+  // A journal that could be read may still contain a file from another directory, for which `checkJournalOwner` returns
+  // an error. So `found` is the error of either step, or else the scan.
   const found = isError(scan) ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
 
   if (found instanceof DiskError) throw found
@@ -326,6 +335,7 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
     else ports.log.info('the journal has a gap, but the log is complete without it', range)
   }
 
+  // Torn bytes were never known to be synced, so nothing has relied on them.
   if (found.torn > 0) ports.log.info('discarded a torn write at the end of the journal', { bytes: found.torn })
 }
 
@@ -377,8 +387,9 @@ function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): 
 }
 
 /**
- * Returns the halt for a state machine whose own files are missing or too old. No repair is begun, because it would
- * discard the log for good, although the files may only have been moved, perhaps on every member.
+ * Returns the halt for a state machine whose own files are missing or too old. `storedIndex` is the last entry that
+ * they contain, or 0. No repair is begun, because it would discard the log for good, although the files may only have
+ * been moved, perhaps on every member.
  */
 function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
   const problem = storedIndex === 0 ? 'are missing or empty' : `end at index ${storedIndex}`
@@ -419,7 +430,7 @@ function whyUnrepairable(
  */
 function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undefined): boolean {
   const members = membersOf(engine.status.membership)
-  // The introducers are the peers through which this member has joined, if it was added to a running cluster.
+  // The file lists the peers whose disk IDs it has recorded, and those through which this member has joined.
   const knownPeers = Object.keys({ ...peers?.disks, ...peers?.introducers })
   return members.length > 0 && [...members, ...knownPeers].every((id) => id === options.self)
 }

@@ -29,9 +29,9 @@ export class Consents {
   /** The commit index at the last call of `respond`, which shows whether the cluster is making progress. */
   private lastCommitIndex: Index = 0
 
-  constructor(core: Core, changes: Pick<MembershipChanges, 'submit'>) {
+  constructor(core: Core, membershipChanges: Pick<MembershipChanges, 'submit'>) {
     this.core = core
-    this.membershipChanges = changes
+    this.membershipChanges = membershipChanges
   }
 
   /** Requests the changes. Returns a rejection if they are refused at once. Otherwise `answer` is called later. */
@@ -49,8 +49,10 @@ export class Consents {
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
 
+    // Step 1: publish the consent. The last line of this method submits it, and `afterPublishing` runs when that has
+    // ended. It adds the request to `awaited`, where `respond` waits for steps 2 and 3.
     const consent: MembershipChange = { type: 'update', id: options.self, contact: writeConsent(change) }
-    const awaitOthers: ChangeAnswer = (outcome) => {
+    const afterPublishing: ChangeAnswer = (outcome) => {
       // The outcome has a membership if the consent was published. Otherwise it is an error.
       if (!('membership' in outcome)) return answer(outcome)
       if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
@@ -60,7 +62,7 @@ export class Consents {
     }
     // The last argument is the change being consented to. The consent is published only if a healthy quorum would
     // remain after that change.
-    return this.membershipChanges.submit([consent], awaitOthers, changes)
+    return this.membershipChanges.submit([consent], afterPublishing, changes)
   }
 
   /** Called at the end of each tick. Responds to the changes that are in force or have timed out. */
@@ -80,7 +82,7 @@ export class Consents {
     }
     this.lastCommitIndex = commitIndex
 
-    // While the disks are slow, `extraPatience` is added to every timeout.
+    // While the disks are slow, a request expires only when its deadline is `extraPatience` milliseconds in the past.
     const expiredThrough = now - this.core.syncTimes.extraPatience
     const finished = this.awaited.filter(
       ({ change, deadline }) => isInForce(change, status) || deadline <= expiredThrough,

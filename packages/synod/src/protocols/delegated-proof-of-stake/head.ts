@@ -19,7 +19,8 @@ import { forgetIrreversibleChoices } from './voting.ts'
 //
 // 1. `term`, which rises when newly elected producers take office.
 // 2. `proposed`, the height up to which a quorum of producers has confirmed the branch.
-// 3. `irreversible`, the height up to which the branch's own blocks prove it final.
+// 3. `irreversible`, the height up to which the branch's own blocks prove it final. Note that this field of an entry is
+//    a height, whereas `state.irreversible` is an ID.
 // 4. `height`, the length of the branch.
 
 /** Switches to the best branch among all blocks, and decides what it proves irreversible. */
@@ -41,8 +42,8 @@ export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
   }
 
   // `followBest` moves the head to the block that the callback returns, and repeats that until the callback returns the
-  // head. A move applies the branch's transactions. If one is invalid, `best` leaves the tree, and the next call of the
-  // callback must search all the remaining blocks.
+  // head. So the callback first returns `best`. The move applies that branch's transactions, and if one is invalid,
+  // `best` leaves the tree. Only then does the callback have to search all the remaining blocks.
   const { id } = best.block
   followBest(node, () => (chain.tree.get(id) === undefined ? bestOfAll(node) : id))
   decideIrreversible(node)
@@ -52,13 +53,13 @@ export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
 function bestOfAll(node: Node): BlockId {
   const root = node.state.irreversible
 
-  const blocks = above(node, root).map((entry) => {
+  const descendants = above(node, root).map((entry) => {
     const { id, parent } = entry.block
     const { height, term, proposed, irreversible } = rankOf(entry)
     return { id, parent, arrival: entry.arrival, height, term, proposed, irreversible }
   })
   // Despite its name, this compares the whole rank. Of equal blocks, the one that arrived first wins.
-  return longestAboveIrreversible(blocks, root)
+  return longestAboveIrreversible(descendants, root)
 }
 
 /**
@@ -68,7 +69,8 @@ function bestOfAll(node: Node): BlockId {
 function containsIrreversible(node: Node, tip: Entry): boolean {
   const { state, chain } = node
 
-  // Walk back to where the branch meets the chain that the node follows, which does contain that block.
+  // Walk back to the `fork`, where the branch meets the chain that the node follows. That chain contains the
+  // irreversible block, so the branch does too if it leaves the chain at that block or later.
   let fork = tip
   while (chain.at(fork.height) !== fork.block.id) fork = entryOf(node, fork.block.parent)
   return fork.height >= entryOf(node, state.irreversible).height

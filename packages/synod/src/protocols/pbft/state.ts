@@ -102,13 +102,16 @@ export interface LoggedEntry extends Entry {
   readonly membership: Membership
 }
 
-/** A request that has not been executed yet. */
+/**
+ * A request that has not been executed yet. Its three ages all count status intervals. `ageOfOrigin` decides when the
+ * request is sent again. The other two decide when the primary is blamed for the delay.
+ */
 export interface Waiting {
   readonly request: Request
   readonly digest: Digest
   /** Number of status intervals since the request arrived or the view started. */
   age: number
-  /** Like `age`, but for this replica's own request it includes the time in its queue. */
+  /** Like `age`, but for this replica's own request it includes the time spent behind its earlier requests. */
   ageOfOrigin: number
   /**
    * Number of status intervals since the request was sent to this view's primary, or was seen to be ordered. Undefined
@@ -197,7 +200,7 @@ export interface PbftState {
   next: NextVoters | undefined
   /** A membership change needs the checkpoint at this sequence number, so an idle primary orders no-ops up to it. */
   filled: Sequence
-  /** The description of the snapshot that became due last, whether or not it was taken. */
+  /** Describes the snapshot that became due at `snapshotDue`. The running replica finds it here, and takes it. */
   due: Snapshot | undefined
   /** The initial membership, which lets a repair replay from the first request. */
   first: Membership | undefined
@@ -212,7 +215,11 @@ export interface PbftState {
   promised: Voting | undefined
   /** The value of `voting` at startup. The replica may have sent and forgotten prepares in this range. */
   forgotten: Voting | undefined
-  /** During a repair, the highest view and sequence number that a lost vote can have. Undefined until known. */
+  /**
+   * During a repair, the highest view and sequence number that a lost vote can have. It is undefined until a new
+   * request of this replica is decided. If that happens at 1,000 in view 3, and the window is 256, the bound is 1,256
+   * in view 3. The repair ends once a checkpoint at or after the bound is stable.
+   */
   bound: Voting | undefined
 
   // Volatile: requests that have not been executed
@@ -245,8 +252,10 @@ export interface PbftState {
   /** Sequence numbers for which the replica has a pre-prepare or commits, but not the request. */
   missing: Sequence[]
   /**
-   * To save messages, our commit goes at once only to the replicas that are waiting for it. For each sequence number,
-   * this lists the replicas that get the commit later. Once the commit is on disk, it is put in `heldBack` for them.
+   * To save messages, our commit goes at once only to the replicas that are waiting for it. The others get it later:
+   *
+   * 1. Until the commit is on disk, they are listed here, under its sequence number.
+   * 2. The commit is then put in `heldBack` for each of them.
    */
   unsaid: Record<Sequence, readonly NodeId[]>
   /** For each replica, our commits that wait to be sent along with the next message to it. */
@@ -286,11 +295,12 @@ export interface PbftState {
 
   // Volatile: catching up, and helping peers to catch up
 
-  /** The last decided sequence number that each peer has reported in this status interval. */
+  /** Each peer's "claim": the last decided sequence number that it has reported in this status interval. */
   claims: Record<NodeId, Sequence>
   /**
-   * Peers may lie, so a claim is believed only if f + 1 peers claim at least as much. This is the highest such number
-   * in the previous interval, or infinity if fewer than f + 1 peers reported.
+   * The highest believable claim of the previous interval, or infinity if fewer than f + 1 peers reported. Peers may
+   * lie, so a claim is believed only if f + 1 peers claim at least as much. With f = 1 and the claims 90, 50 and 40,
+   * this is 50.
    */
   claimed: Sequence
   /** Whether this replica has caught up with the others. A learner sends no requests until then. */
@@ -421,7 +431,7 @@ export function entryAt({ compacted, log }: PbftState, sequence: Sequence): Logg
   return log[sequence - compacted - 1]
 }
 
-/** Returns a copy of the executed state. */
+/** Returns a copy of the "executed state": the fields that follow from the decided requests, and go into a snapshot. */
 export function executedOf(state: PbftState): ExecutedState {
   const { history, lastExecuted, membership, snapshotDue, bytesSince, configuration, since, next, filled } = state
   return {

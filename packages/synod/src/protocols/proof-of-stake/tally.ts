@@ -10,14 +10,16 @@ import { entryOf, type Validator } from './validator.ts'
 // Gathers the inputs of the fork choice, which decides the branch that a validator follows: the latest justified
 // checkpoint, and the weight of each vote.
 //
-// Time is divided into "slots" with at most one block each, and slots are grouped into "epochs". An epoch's "checkpoint"
-// is the block at which the epoch begins, and its `root` is that block's ID. A checkpoint is "justified" once two thirds
-// of the stake have voted for it. The "candidates" are the blocks that the fork choice searches, and a "tip" is one
-// without children. A block's entry in the tree has the stakes and checkpoints of the branch that ends in that block.
+// Time is divided into "slots" with at most one block each, and slots are grouped into "epochs". An epoch's
+// "checkpoint" is the block at which the epoch begins, and its `root` is that block's ID. A checkpoint is "justified"
+// once two thirds of the stake have voted for it.
+//
+// The "candidates" are the blocks that the fork choice searches, and a "tip" is one without children. A block's entry
+// in the tree has the stakes and checkpoints of the branch that ends in that block.
 
 /**
- * Votes are counted when an epoch ends, and a block's votes can still count at the end of the following epoch. So all
- * of them have been counted once the second epoch after the block's own has begun.
+ * Votes are counted when an epoch ends. Those in a block of epoch 5 count at the end of epoch 5, and can still count at
+ * the end of epoch 6. So all of them have been counted once epoch 7 has begun, which is two after the block's own.
  */
 export const epochsToCount = 2
 
@@ -27,9 +29,9 @@ export const epochsToCount = 2
  */
 export function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
   // `branchIn` advances the branch to an epoch as if no further block were produced, and counts the votes on the way.
-  // Advance it to the current epoch, but no further than `lastEpoch`, by which all of its votes are counted.
-  const lastEpoch = ownEpochOf(entry) + epochsToCount
-  return branchIn(Math.min(epochOf(state.slot, options), lastEpoch), entry, entry.block.id, options)
+  // Advance it to the epoch of the current slot (`state.slot`), but no further than is needed to count all its votes.
+  const fullyCountedEpoch = ownEpochOf(entry) + epochsToCount
+  return branchIn(Math.min(epochOf(state.slot, options), fullyCountedEpoch), entry, entry.block.id, options)
 }
 
 /** The epoch of the block. */
@@ -58,16 +60,17 @@ export function tallyOf(node: Validator, candidates: Candidates): Tally {
   for (const tip of tipsOf(candidates)) tips.set(tip, latestJustified(withVotesCounted(node, entryOf(node, tip))))
   const justified = [...tips.values()].reduce(laterCheckpoint)
 
+  // Stakes can differ from branch to branch. All votes are weighted by those at the justified checkpoint's block.
   const stakes = { ...entryOf(node, justified.root).stakes }
   // `state.proofs` has the validators that were caught casting conflicting votes. Their votes have no weight.
   for (const validator in state.proofs) stakes[validator] = 0
 
   // The boost keeps an attacker with a few well-timed votes from splitting the nodes between two branches. It goes to
   // `state.timely`, a block that arrived before the validators voted, and lasts only for that block's slot. Its weight
-  // is a share of the "committee": the stake that votes in an average slot.
-  const committee = totalOf(stakes) / options.slotsPerEpoch
+  // is the fraction `options.boost` of the stake that votes in an average slot.
+  const stakePerSlot = totalOf(stakes) / options.slotsPerEpoch
   const boost =
-    state.timely?.slot === state.slot ? { root: state.timely.root, weight: committee * options.boost } : undefined
+    state.timely?.slot === state.slot ? { root: state.timely.root, weight: stakePerSlot * options.boost } : undefined
   return { tips, justified, stakes, boost }
 }
 

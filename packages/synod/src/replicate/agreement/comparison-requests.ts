@@ -15,7 +15,7 @@ interface RequestsParts {
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
   /** Has a `doubt` while this member is being repaired, or after its state has differed from a peer's. */
   readonly quarantine: Pick<Quarantine, 'doubt'>
-  /** `own` is this member's last digest. `catchUp()` waits until all that is committed now has been applied. */
+  /** `own` is this member's last digest. The method `catchUp` waits until all that is committed has been applied. */
   readonly reporter: Pick<Reporter, 'own' | 'catchUp'>
   /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
@@ -34,8 +34,9 @@ export function estimateDigestMs({ own }: Pick<Reporter, 'own'>, speed: 'backgro
 }
 
 /**
- * Whether the peers report a digest when a `compare` note asks for one. A peer with an older release does not. It
- * reports only at fixed counts of commands, and reports for other indexes would push its own out of the state.
+ * Whether the peers report a digest when a `compare` note asks for one. A peer with an older release does not, and
+ * reports only at fixed counts of commands. No note may be sent then: the cluster keeps only the digests of the two
+ * newest indexes, so the responses to the notes would displace that peer's digests.
  */
 export function peersRespondToCompare(parts: {
   readonly member: Pick<LocalMember, 'peersRespondTo'>
@@ -121,9 +122,9 @@ export class ComparisonRequests {
   }
 
   private askIfDue(): void {
-    const { member, machine, catchUp } = this.parts
+    const { member, machine, catchUp: firstCatchUp } = this.parts
     if (this.isAsking) return
-    if (!catchUp.isComplete || !this.needsComparison) {
+    if (!firstCatchUp.isComplete || !this.needsComparison) {
       this.pause = 'not-begun'
       return
     }

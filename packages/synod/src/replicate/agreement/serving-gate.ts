@@ -42,6 +42,9 @@ const byzantineElectionTimeouts = 5
  * | It has started, or installed a peer's snapshot | `isUnproven`, in memory     | `comparing`     |
  * | Its state has differed from a peer's           | `quarantine.doubt`, on disk | `disputed`      |
  * | It is being repaired from its peers            | `quarantine.doubt`, on disk | `repairing`     |
+ *
+ * A comparison is about the states at one log index. For example, a restarted member has caught up at index 100. A
+ * comparison at index 90, which it has only replayed, does not open the gate. A majority at index 101 or later does.
  */
 export class ServingGate {
   /** True after a start, and after a peer's snapshot, until the state is confirmed or the member begins to serve. */
@@ -74,9 +77,13 @@ export class ServingGate {
     return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
   }
 
-  /** This member's reports up to this index describe a state that it has thrown away, in a repair or at a restart. */
+  /**
+   * The log may hold reports of this member on a state that it has since thrown away, in a repair or at a restart.
+   * `Comparison` therefore ignores this member's reports up to this index.
+   */
   get discardedThrough(): Index {
-    // During a repair, that is every report from before the catch-up. `confirm` then stores that index in the guard.
+    // During a repair, the guard does not have the new index yet: `confirm` stores it when the repair ends. Until then,
+    // all of this member's reports from before its catch-up are ignored.
     const { quarantine, guard } = this.parts
     return quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
   }
@@ -107,13 +114,14 @@ export class ServingGate {
     this.doubtedThrough = Infinity
   }
 
-  /** A peer has differed at this index. A majority in that comparison, or in a later one, ends the doubt. */
+  /** Suspends calls, because a peer has reported another state at this index. */
   dispute(index: Index): void {
+    // One less than `index`, so that this same comparison can still end the doubt when its remaining reports arrive.
     this.doubtedThrough = index - 1
     this.parts.quarantine.suspect()
   }
 
-  /** A majority shares this member's state at this index. */
+  /** Called when a majority shares this member's state at this index. Ends the wait, unless the index is too old. */
   confirm(index: Index): void {
     const { guard, quarantine, log } = this.parts
     if (!this.isRecent(index)) return

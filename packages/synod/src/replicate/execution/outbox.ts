@@ -19,8 +19,9 @@ import { beginRequests, writeRequest } from './messages.ts'
 interface OutboxParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'requestTick' | 'sendToPeer'>
   readonly machine: Pick<MachineState, 'rules'>
+  /** The commands that this member's code declares, and that code's version. */
   readonly handlers: Handlers
-  /** Receives the calls if this member is the leader itself. */
+  /** The part of a leader that receives the calls of all members. It is used directly if this member leads. */
   readonly intake: Pick<Intake, 'accept'>
 }
 
@@ -37,8 +38,11 @@ const messageBytes = 256 * 1024
  * With `execution: 'leader'`, only the leader runs commands. The outbox collects this member's calls during a tick (one
  * step of the member's work), and then sends them to the leader together.
  *
- * Each sending of a call is an _attempt_. It has the number of the message that carried it, so that the leader can say
- * which attempt it refuses. A `Call` has the command, its attempts so far, and in `sent` its deadline and its caller.
+ * Each sending of a call is an _attempt_. The outbox numbers its messages, and an attempt has the number of the message
+ * that carried it, so that the leader can say which attempt it refuses. If calls A and B are sent in message 7, and B
+ * again in message 8, then A has the attempt 7, and B has the attempts 7 and 8.
+ *
+ * Besides its `command` and its `attempts`, a `Call` has the field `sent`, with its deadline and its caller.
  */
 export class Outbox {
   private readonly parts: OutboxParts
@@ -102,8 +106,8 @@ export class Outbox {
     const { caller } = call.sent
     if (!this.owner.isUnfinished(call) || caller?.cancelled === true) return false
 
-    // A leader is _lost_ if it was replaced while it had the call. The command itself may have crashed it, so there is
-    // a limit. With fewer attempts than that limit, there is no need to count.
+    // A leader is _lost_ if it was replaced while it had the call. The command itself may have crashed it, so the call
+    // is held back after `lostLeadersMax` of them. Each took an attempt, so with fewer attempts there cannot be enough.
     if (call.attempts.length < lostLeadersMax) return true
     return lostLeaders(call, term) < lostLeadersMax
   }
@@ -158,7 +162,7 @@ export class Outbox {
     // that it would not ignore one of them.
     const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
     writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
-    // The whole request may exceed the limit for one command by a margin of `messageBytes`.
+    // `largeCommandBytes` is the limit for a command alone. A request has more fields, so it gets a margin on top.
     if (out.length - start <= largeCommandBytes + messageBytes) return true
 
     // Fail the call, and cut its request off the message again.
@@ -174,6 +178,7 @@ export class Outbox {
 
     call.attempts.push({ number, term })
     call.resendAt = now + pauseMs
+    // The leader's refusal of the previous attempt, if there was one, does not apply to this one.
     call.refusal = undefined
   }
 }

@@ -39,7 +39,8 @@ import { StruckStore } from './struck-store.ts'
  *
  * The simulator drives the run. It calls `member` to create each process, `submit` and `administer` to deliver
  * requests, `changed` after each event, and `judge` at the end. It provides the `stage`, to which the checks report.
- * `stage.world` has the machines and links.
+ * `stage.world` has the machines and links. A "node" is one of those machines, with its disk, and its `member` is the
+ * process that runs on it, if any. The type `Node` is something else: the view of an engine that the invariants read.
  *
  * The run follows a `Plan`, which fixes its settings and faults in advance. Some terms:
  *
@@ -68,7 +69,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly settings: StoreSettings
   private readonly stage: RunContext<StoreMember<Message, Durable>>
   private readonly judgeHistory: HistoryJudge
-  /** Each node's engine as the invariants see it, across restarts. */
+  /**
+   * Each node's observer, which lasts across restarts. It creates the node's engine at each start, counts those starts
+   * (`incarnation`), and provides the invariants' view of the engine (`node`) and the memberships in its log (`known`).
+   */
   private readonly observed = new Map<NodeId, ObservedEngine<Message, Durable, Node>>()
   /** Each node's store, from its latest start. */
   private readonly stores = new Map<NodeId, ReplicatedStore>()
@@ -219,9 +223,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
 
-    // Normally the new engine reports to `observed`, which the invariants read. But a reverted member has forgotten
+    // Normally `observed` creates the new engine, so the invariants see it. But a reverted member has forgotten
     // votes or entries, and the invariants would blame its engine for that. Until such a member has noticed its loss,
-    // it therefore reports to a throwaway observer, and `observed` keeps the state from before the revert.
+    // it therefore gets a throwaway observer, and `observed` keeps the state from before the revert.
     const currentObserver = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
 
     const { engine } = this.tested
@@ -276,8 +280,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private revisionChecker(id: NodeId): StoreObserver {
     return {
       changed: (revision, changes) => {
-        const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
-        if (broken !== undefined) this.storesAgree.fail(broken)
+        const difference = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
+        if (difference !== undefined) this.storesAgree.fail(difference)
       },
     }
   }
@@ -295,6 +299,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.strikeTarget?.observe(id)
 
     const observed = this.observed.get(id)
+    // The observer tells whether anything that the invariants read has changed since the last call.
     if (observed?.changed() === false) return false
     if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)
     return true
@@ -350,6 +355,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     if (this.liars.has(id) && code !== 'reverted') return true
 
     const node = this.stage.world.node(id)
+    // `suffered` has the types of the faults that have hit this disk, and `isDamaged` is true if one of them has harmed
+    // synced data. `mayFailByDisk` is true if one of them, such as a failed sync, excuses a halt for a disk error.
     const { suffered, isDamaged } = node.disk
     switch (code) {
       case 'disk':

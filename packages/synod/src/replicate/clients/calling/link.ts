@@ -84,6 +84,7 @@ export class Link {
   /** Set once the connection has ended. */
   private end: LinkEnd | undefined
   private lastId = 0
+  /** Counts the ticks in which the member owes a response and sends nothing, and says when a ping is due. */
   private readonly silence: SilenceWatch
 
   constructor(options: LinkOptions) {
@@ -93,7 +94,8 @@ export class Link {
     this.silence = new SilenceWatch(options.silenceMs)
 
     this.socket = dial(address, tls, (problem) => {
-      // The connection has been established. The member gets the full `silenceMs` again for its welcome.
+      // This runs later, once the connection is established and `channel` exists. `problem` is set if the client does
+      // not accept the other side. The member gets the full `silenceMs` again for its welcome.
       this.silence.restart()
       if (problem === undefined) this.channel.send({ type: 'hello', version: protocolVersion, client })
       else this.close(problem, 'denied')
@@ -124,7 +126,10 @@ export class Link {
     return this.calls.size === 0
   }
 
-  /** Returns the call's ID. If the connection ends first, the call fails with `Unknown`. */
+  /**
+   * Sends a request with its encoded `value`, such as a command's input, and returns the call's ID. If the connection
+   * ends before the last response, the call fails with `Unknown`.
+   */
   request(request: Request, value: string, responses: Responses): number {
     const id = ++this.lastId
     if (this.end !== undefined) {
@@ -161,6 +166,7 @@ export class Link {
     return responses
   }
 
+  /** Handles one message. Its `head` is JSON, and `value` is the encoded result, error or item, if it has one. */
   private receive(head: string, value: string): void {
     const message = readMemberMessage(head)
     if (message.type === 'refused') return this.close(message.reason, message.permanent ? 'denied' : 'closed')
@@ -217,10 +223,12 @@ export class Link {
       channel.hasReceived = false
       this.silence.heard()
     } else if (this.silence.awaitsResponse || !this.isIdle) {
+      // The member owes a response, to the hello, a ping or a call.
       this.silence.countSilentTick()
       if (this.silence.isTooLong) return this.fallSilent()
     }
 
+    // `takePing` counts this tick, and returns true if a ping is due. An idle link pings less often.
     if (this.isWelcomed && this.silence.takePing(this.isIdle)) channel.send({ type: 'ping' })
   }
 

@@ -15,9 +15,12 @@ import {
 
 // The conformance suite's tests of a log engine's reads. The world itself checks that no completed read is stale.
 //
-// Commands and reads are identified by numbers. `world.read(member, number)` returns whether the member accepted the
-// read. `world.answered` has the reads that completed, and `world.dropped` those that failed. `commit(world, number)`
-// proposes a command, and waits until all running members have applied it.
+// Commands and reads are numbered separately, so read 1 has nothing to do with command 1:
+//
+// - `world.propose(member, number)` offers a command to a member, and returns whether the member accepted it.
+//   `commit(world, number)` proposes a command, and waits until all running members have applied it.
+// - `world.read(member, number)` starts a read, and returns whether the member accepted it. `world.answered` has the
+//   numbers of the reads that completed, and `world.dropped` of those that failed.
 
 /** Each member in turn misses a decision, and then starts a read, which must include that decision. */
 export function proveAllRead(world: World): void {
@@ -54,6 +57,7 @@ export function proveNoStaleRead(world: World): void {
   // If every member accepts commands, the engine may replace a leader only when a command is waiting. So provide one.
   if (allMembersAccept(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
   assertEventually(world, 'the majority must elect a leader', isReplaced)
+  // Let time pass, in which the old leader could wrongly complete read 1.
   world.run(10 * electionTimeout)
   assert(!world.answered.has(1), 'a deposed leader must not serve a read')
 
@@ -74,7 +78,7 @@ export function proveFreshReads(world: World): void {
     const leader = awaitLeader(world)
     assert(world.read(leader, sequence), 'the leader must accept a read')
     assertEventually(world, 'the read must complete', () => world.answered.has(sequence))
-    // Some reads thus go to a leader that was just elected.
+    // After every third read, the leader steps down, so that the next read goes to a leader that was just elected.
     if (sequence % 3 === 0) world.engine(leader).resign()
   }
 }
