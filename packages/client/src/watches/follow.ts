@@ -75,7 +75,7 @@ async function* changesOf(
   followed: Followed,
   { timeline, failoverTimeout, signal, endsAfterOutage }: FollowOptions,
 ): AsyncGenerator<Changes, void, void> {
-  // Tracks the next revision to report, across all members.
+  // Tracks the next revision to report, across all members. Its checks throw if the cluster was recovered or replaced.
   const position = new WatchPosition(cluster, followed, timeline)
   let hadOutage = false
   const isStopped = (): boolean => signal?.aborted === true
@@ -87,7 +87,8 @@ async function* changesOf(
   // A stream is the connection to one member on which watches run. It is undefined after an abort.
   let stream = await firstStream(cluster, failoverTimeout, signal).catch(ignoreIfStopped)
 
-  // Each iteration uses one member.
+  // Each pass creates a watch at one member, checks that the member can continue, yields that watch's changes until it
+  // ends, and then gets the stream for the next pass.
   for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
@@ -95,19 +96,21 @@ async function* changesOf(
     if (isStopped()) stop()
 
     try {
-      // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
+      // Use this member only if it accepts the watch, and has the history that was reported so far. Otherwise
+      // `canContinue` is false or undefined, and the attempt counts as an outage.
       const header = await watch.created()
       const isAccepted = header !== undefined
-      let hasHistory: boolean | undefined
-      if (isAccepted) hasHistory = await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped)
+      let canContinue: boolean | undefined
+      if (isAccepted) canContinue = await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped)
 
-      if (hasHistory === true) {
+      if (canContinue === true) {
         // The cluster is available. After an outage, `followRead` ends here, so that its caller reads the keys again.
         if (hadOutage && endsAfterOutage) return
 
         // From now on, this member's watch stops if the timeline ends.
         watch.joinTimeline(position.timeline)
         for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {
+          // The last event is the sample with which a later `continuesAt` tests the cluster's history.
           position.remember(changes.events)
           yield changes
         }

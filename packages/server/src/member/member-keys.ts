@@ -11,19 +11,9 @@ import { publicKey, signerText, type SigningSettings } from '../config/signers.t
 
 // With `--engine pbft`, members sign their messages. This file finds the keys that a member needs at startup.
 //
-// A member has two sources of IDs. `identity` comes from the data directory, and has the real IDs. The settings derive
-// IDs from the addresses in `--initial-cluster`, and list the public keys under those IDs. The two sources agree as
-// long as the settings name the members and addresses with which the cluster was created. They can differ in two ways:
-//
-// - An initial member has "moved": the addresses in its settings have changed since its first start.
-// - A member was added later. Its identity then has `introducers`: the peers that it learned the membership from, each
-//   with its "contact". A contact is the text in which the membership stores a member's addresses and public key.
-//
-// For example, members a and b form a cluster, and later swap their addresses. The settings may now list b's key under
-// the ID that really belongs to a. So a member that has moved uses those IDs only to find its own key.
-//
-// The first half of a cluster's ID is derived from its initial members alone, even after a restore. So `hasSameMembers`
-// detects a difference by comparing that half of the real ID and of the one in the settings, `settings.cluster.text`.
+// The settings list the public keys under member IDs that are derived from the addresses in `--initial-cluster`. The
+// real IDs are in `identity`, which comes from the data directory, and they stay the same when an address changes. So
+// if members a and b swap their addresses, the settings list b's key under the ID that really belongs to a.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
@@ -31,14 +21,16 @@ export function keysOf(
   settings: Pick<ServerConfig, 'cluster' | 'self'>,
   identity: MemberIdentity,
 ): SigningKeys {
+  // Only a member that was added later has `introducers`: the peers from which it learned the membership.
   const { cluster, self, introducers = {} } = identity
 
-  // A member that has moved finds its own key under the ID that its settings give it, and not under its real ID.
+  // `readSigningKey` checks the private key against the public key of an ID. If the addresses have changed since the
+  // first start, that public key is listed under the ID that the settings give this member, and not under its real ID.
   const idInSettings = hasMoved(settings, identity) ? settings.self.node : self
   const privateKey = readSigningKey(signing, idInSettings)
 
-  // If the settings describe other initial members than the real ones, for either reason, an ID from the settings may
-  // belong to no member or to the wrong one. The public keys under those IDs cannot be used then.
+  // A cluster's ID is derived from its initial members, so compare the real ID with the one that the settings yield
+  // (`text`). If the members differ, the settings may list a key under the wrong ID, and their list is not used.
   const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
   const publicKeys = {
     ...(areIdsValid ? signing.publicKeys : {}),
@@ -66,6 +58,7 @@ export function wrongKey(
 ): CommandError | undefined {
   const { signing, directory } = settings
   const configuredKey = signing?.publicKeys[settings.self.node]
+  // A contact is the text in which the membership stores a member's addresses and public key.
   const contact = contacts[identity.self]
   if (configuredKey === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
 
@@ -79,7 +72,8 @@ export function wrongKey(
 }
 
 /**
- * The public keys of the peers that introduced a joining member. `configuredMembers` and `publicKeys` are its settings.
+ * The public keys of the peers that introduced a joining member. `introducers` maps each peer's ID to its contact.
+ * `configuredMembers` and `publicKeys` come from the joining member's settings.
  */
 export function keysOfIntroducers(
   introducers: Readonly<Record<NodeId, string>>,

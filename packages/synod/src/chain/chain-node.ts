@@ -32,11 +32,14 @@ export interface ChainNodeState<Block, Derived> extends ChainState<Block, Derive
 /** The progress of fetching a branch from one peer. A long branch takes several requests and responses. */
 export interface Download {
   /**
-   * The last block of the peer's latest response that could be added to our tree. The next response can start after it.
-   * It is recorded only for a response that did not complete the download.
+   * The last block of the peer's latest response that is in our tree, so that the next response can start after it. A
+   * response that completes the download does not update it.
    */
   readonly reached: BlockId | undefined
-  /** How many blocks had ever been added to our tree when we sent the latest request. */
+  /**
+   * How many blocks had ever been added to our tree when we sent the latest request. The tree numbers its blocks in
+   * that order, so this tells whether we had a block before the request, or have received it since.
+   */
   readonly arrivals: number
 }
 
@@ -63,7 +66,10 @@ export interface DecidedBlock {
   readonly id: BlockId
 }
 
-/** The context for the code that all blockchain nodes share, regardless of their fork choice rule. */
+/**
+ * The context for the code that all blockchain nodes share. `Derived` is the data that the protocol computes for the
+ * branch that ends in each block, such as its total work.
+ */
 export interface ChainNode<Block extends ChainBlock, Derived> {
   readonly state: ChainNodeState<Block, Derived>
   readonly env: Environment<ExchangeMessage<Block>, DecidedBlock> & Decides & Reorganizes & Pick<Signs, 'verify'>

@@ -8,8 +8,8 @@ import { nativeDigest } from './signatures.ts'
 import type { OpeningMember } from './start-member.ts'
 import type { Identity } from './transport/context.ts'
 
-// Builds a participant, which is one node of a protocol such as Paxos or a blockchain, for `runParticipant`. The members
-// of its group are fixed. A blockchain also admits further nodes while it runs, which are called joiners.
+// Builds a participant, which is one node of a protocol such as Paxos or a blockchain, for `runParticipant`. The
+// members of its group are fixed. A blockchain also admits further nodes while it runs, which are called joiners.
 
 const defaultSegmentBytes = 16 * 1024 * 1024
 
@@ -44,7 +44,8 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   search: HashSearch,
 ): OpeningParticipant<P, Message, Durable> {
   const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
-  // A contact is the text in which a node publishes its name and address.
+  // `role` is 'member', or for a joiner 'signer' if it may sign blocks and votes, and 'observer' if not. `contacts` has
+  // each member's name and address, as text. `joinersMax` is how many joiners this participant serves.
   const { role, contacts, joinersMax } = group
   const { protocol } = codec
   const groupName = options.group
@@ -53,7 +54,8 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   const nodes = [...group.members]
 
   const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
-  // `left` and `admitsJoiners` use `host`, which is created below, before either is called.
+  // `Joiners` calls `left` when a joiner has gone. This function and the next use `host`, which is created below,
+  // before either is called.
   const left = (joiner: NodeId): void => host.forget(joiner)
   const admitsJoiners = (): boolean => host.protocol.admitsJoiners === true
   const joiners =
@@ -94,8 +96,8 @@ export function openParticipant<P extends Protocol<unknown, Message, Durable> & 
   if (role !== 'member' && !admitsJoiners())
     throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
 
-  // A joiner without the option `signs` has the role 'observer'. It must not vote, because its disk may have been
-  // wiped, and it would then have forgotten its earlier votes.
+  // An observer must not vote. The members check the ID of a signer's disk, but not of an observer's, so an observer
+  // could come back with an empty disk and contradict its earlier votes.
   if (role === 'observer') host.protocol.abstain?.()
 
   const identity = new Promise<Identity>((resolve) => {

@@ -62,8 +62,8 @@ export class PeerWatch {
     const interval = now - peer.arrivals.last
     if (interval < expected / 2) return
 
-    // `arrived` records the interval from `arrivals.last` until now. To record less than that after an outage, first
-    // move the history `later` by the excess.
+    // `arrived` records the interval from `arrivals.last` until now, and `later` adds to `arrivals.last`. For the last
+    // frame of the example, `last` moves from 200 to 59,200, which leaves an interval of 1,000.
     const cappedInterval = Math.min(interval, outageHeartbeats * expected)
     const excess = now - cappedInterval - peer.arrivals.last
     const shifted = later(peer.arrivals, excess)
@@ -83,7 +83,7 @@ export class PeerWatch {
     return this.clock() - (this.peers.get(id)?.lastFrameAt ?? this.startedAt)
   }
 
-  /** The φ of each peer from which this member expects heartbeats. A leader hears from all, a follower only from it. */
+  /** The φ of each peer from which this member expects heartbeats: all peers if it leads, and otherwise the leader. */
   phis(
     status: Pick<EngineStatus, 'leading' | 'leader' | 'membership'>,
     self: NodeId,
@@ -98,7 +98,8 @@ export class PeerWatch {
   }
 
   /**
-   * The peer's history, moved forward to end at its last frame, so that the detector measures the silence from there.
+   * The peer's history for computing φ. The detector measures the silence from `last`, so `last` is moved forward to
+   * the peer's latest frame, which may have come too soon to be recorded.
    */
   private arrivalsOf(id: NodeId): Arrivals {
     const peer = this.peers.get(id)

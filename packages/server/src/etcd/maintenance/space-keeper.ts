@@ -57,8 +57,9 @@ export class SpaceKeeper {
   /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
   /**
-   * The quota usage when this member last raised the alarm, or Infinity if it never has. It does not clear its own
-   * alarm until the usage is lower, because the write that it has refused would only raise the alarm again.
+   * The store's size when this member last raised the alarm, or Infinity if it never has. A large write can raise the
+   * alarm while the store is well below its quota. If the alarm were cleared before the store has shrunk, the client's
+   * retry would only raise it again.
    */
   private bytesAtAlarm = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */
@@ -84,13 +85,14 @@ export class SpaceKeeper {
   }
 
   /**
-   * Returns the error with which a write must be refused, or undefined if the write may be proposed. It is refused if
-   * an alarm is active, or if there is no space. In the second case, this method also raises the alarm. A write may
-   * pass because this member has not heard of an alarm yet. The store then rejects the write when it applies it.
+   * Returns the error with which a write must be refused, or undefined if the write may be proposed. It is refused if:
    *
-   * `isPermitted` says whether the user may make this write. The store will reject a forbidden write, so such a write
-   * must neither raise the alarm nor count against `copiedBytesPerTick`. `isPermitted` is a function, so that the
-   * permissions are checked only when one of those two is about to happen.
+   * - An alarm is active. If this member has not heard of the alarm yet, the store rejects the write later.
+   * - There is no space for it. This also raises the alarm.
+   * - It copies values, and `copiedBytesPerTick` is used up.
+   *
+   * `isPermitted` says whether the user may make this write. The store will reject a forbidden write, so it must not
+   * raise the alarm or count as a copy. This is a function, so that most writes need no check of permissions here.
    */
   refuse(request: Write, isPermitted: () => boolean = () => true): Status | undefined {
     const { store } = this.member
@@ -103,7 +105,8 @@ export class SpaceKeeper {
     const lacksSpace =
       this.exceedsQuota(request, copied) || (this.memoryShortage() !== undefined && takesSpace(request))
     if (lacksSpace) {
-      // A request that is too large even for an empty store does not show that the store is full.
+      // A request that is too large even for an empty store does not show that the store is full. `checkQuota` returns
+      // an error if the request does not fit on top of the given number of bytes, here only its own copies.
       const fitsEmptyStore = checkQuota(request, copied, this.limits.quotaBytes) === undefined
       if (fitsEmptyStore && isPermitted()) this.raise()
       return this.noSpaceError()
@@ -113,7 +116,6 @@ export class SpaceKeeper {
   }
 
   private exceedsQuota(request: Write, copied: number): boolean {
-    // `checkQuota` returns an error if the request does not fit on top of the given number of bytes.
     const { quotaBytes } = this.limits
     if (checkQuota(request, this.usage.bytes + copied, quotaBytes) === undefined) return false
 
@@ -194,7 +196,7 @@ export class SpaceKeeper {
     // `freeShare` of the memory limit must be free too, and not just of the quota.
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
 
-    // Nothing has been freed since this member refused a write, so that write would only raise the alarm again.
+    // Nothing has been freed since this member raised the alarm.
     if (isOwn && this.usage.bytes >= this.bytesAtAlarm) return false
 
     // For its own alarm, a member uses its current quota, which the operator may have raised at a restart.

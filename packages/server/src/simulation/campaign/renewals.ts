@@ -9,17 +9,20 @@ import type { Trial } from './trial.ts'
 
 // A check of `synod simulate server`: a new leader must keep each lease for as long as its predecessor has promised.
 //
-// The leader does not write every renewal of a lease to the log. It records the renewals only now and then, in
-// "checkpoints". While a lease is young, the leader acknowledges a renewal at once. Once two checkpoints have been
-// taken since the grant, a first renewal has to wait until a further checkpoint has recorded it.
+// The leader does not write every renewal of a lease to the log. Now and then it writes a "checkpoint", which tells its
+// successor how long each lease has been idle. A lease counts as idle from the first checkpoint after its grant, so
+// there are two cases for its first renewal:
+//
+// - Before the second checkpoint, the log shows no idle time. The leader acknowledges the renewal at once.
+// - After it, the log shows idle time that the renewal has to undo. The leader first records it in a checkpoint.
 
 /**
- * A new leader adds a grace period to each lease, which would hide a small error. With this long TTL, checkpoints are
- * further apart than that grace period, so a forgotten renewal shows.
+ * A new leader adds a grace period to each lease, which would hide a small error. Checkpoints are up to a tenth of the
+ * TTL apart, here 10 s. That is longer than the grace period, so a forgotten renewal shows.
  */
 const ttlSeconds = 100
 const leaseCount = 8
-/** The pause between two renewals. The renewals of all leases together span more than two checkpoints. */
+/** The pause before each renewal. All renewals together take 8 × 3 = 24 s, enough for at least two checkpoints. */
 const pauseMs = 3000
 /** How long the leader stays without power. */
 const outageMs = 3000
@@ -33,6 +36,7 @@ interface Renewal {
 /** Checks that a new leader honors the renewals of its predecessor. The cluster must have no other faults. */
 export async function checkRenewals(trial: Trial): Promise<void> {
   const { world } = trial
+  // This check's own stream of random numbers.
   const draws = world.site.draws.for('renewals')
   const client = trial.connectAdmin(pick(draws, world.members))
   const leaseIds = await Promise.all(Array.from({ length: leaseCount }, async () => tryGrant(client)))

@@ -8,8 +8,11 @@ export const hashWords = 8
  * Stores the hashes of a `HeaderTree`'s headers, and finds a header by its hash.
  *
  * Most files hold hundreds of thousands of headers in one unbroken line, in which each is the child of the one before.
- * A map with a text key for each would be wasted on them. So the hashes are kept as words in one array, and the map is
- * built only when `findAmongForks` needs it. Until then, following `parent` from `last` reaches every header.
+ * A map with a text key for each would be wasted on them. So the index has two stages:
+ *
+ * 1. While the headers form one line, there is no map. Following `parent` from `last` reaches every header.
+ * 2. When a header arrives that is not a child of `last`, the tree calls `findAmongForks` to look for its parent. That
+ *    builds the map while the line is still unbroken, and `add` keeps the map up to date from then on.
  */
 export class HeaderIndex {
   /** The header that was added last. */
@@ -47,7 +50,7 @@ export class HeaderIndex {
     return true
   }
 
-  /** Finds a header without building the map. If there is no map yet, it scans the line of headers. */
+  /** Finds a header for a caller that will add no child to it, so the map is not built. Without one, it scans. */
   find(hash: string): AcceptedHeader | undefined {
     if (this.byHash !== undefined) return this.byHash.get(hash)
 

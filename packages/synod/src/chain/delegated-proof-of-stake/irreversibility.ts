@@ -56,8 +56,9 @@ export interface Agreement {
         /** The proposed height as of that block. */
         readonly proposed: number
         /**
-         * The greatest height that the producer has passed over: its confirmations in this branch left that height
-         * out. A producer does this after it has used the height on another branch. Default: 0, for none.
+         * The greatest height that the producer has left out of its confirmations in this branch, as it must after it
+         * has used that height on another branch. If it confirms up to height 1, and next from height 7, this is 6.
+         * Default: 0, for none.
          */
         readonly skipped?: number
       }
@@ -105,8 +106,8 @@ export function agreementAfter(
   const height = before.height + 1
   const tallies = talliesAfter(before, block)
   const needed = producersNeeded(producers.length)
-  const confirmed = tallies.findLast(({ by }) => by.length >= needed)
-  const proposed = Math.min(confirmed?.height ?? before.proposed, upTo)
+  const highestWithQuorum = tallies.findLast(({ by }) => by.length >= needed)
+  const proposed = Math.min(highestWithQuorum?.height ?? before.proposed, upTo)
 
   // The second stage. Record what this producer knows to be proposed. If its confirmations do not continue where its
   // last block here ended, it may have produced on another branch in between, so record that too.
@@ -174,14 +175,15 @@ function compact(tallies: readonly Tally[], producerCount: number): readonly Tal
  * from height 7, so `skipped` is 6. If block 9 shows that 8 is proposed, the producer is locked on 7 and 8 only.
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
-  const locks = producers.flatMap((id) => last[id] ?? [])
+  const lastBlocks = producers.flatMap((id) => last[id] ?? [])
   const needed = producersNeeded(producers.length)
 
-  const isLocked = (height: number): boolean => {
-    const holders = locks.filter(({ skipped = 0, proposed }) => skipped < height && height <= proposed)
-    return holders.length >= needed
+  const hasLockedQuorum = (height: number): boolean => {
+    const locked = lastBlocks.filter(({ skipped = 0, proposed }) => skipped < height && height <= proposed)
+    return locked.length >= needed
   }
-  return Math.max(0, ...locks.map(({ proposed }) => proposed).filter(isLocked))
+  // Each producer is locked on a range that ends at its `proposed`, so the result is one of those ends.
+  return Math.max(0, ...lastBlocks.map(({ proposed }) => proposed).filter(hasLockedQuorum))
 }
 
 /**

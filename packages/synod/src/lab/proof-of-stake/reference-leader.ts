@@ -23,10 +23,12 @@ export function leaderAt(slot: number, chain: BlockId, { genesis }: ProofOfStake
 
 /** Derives a number below `total` from the hash of a slot, such that all numbers are equally likely. */
 function drawTicket(chain: BlockId, slot: number, total: number): number {
-  // A draw normally has 48 bits, the first 12 hex digits of the hash. For a larger total, it has 53 bits.
+  // A draw must be able to reach every ticket. It normally has 48 bits, the first 12 hex digits of the hash. If there
+  // are more tickets than that, it has 53 bits, the most that a JavaScript number holds exactly.
   const needsMoreBits = total > 2 ** 48
   const range = needsMoreBits ? 2 ** 53 : 2 ** 48
-  // A draw beyond the last multiple of the total would favor the low tickets, so it is repeated.
+  // With a range of 8 and 3 tickets, the draws 6 and 7 would favor the tickets 0 and 1. So a draw is repeated if it is
+  // not below the last multiple of the total, here 6.
   const fairLimit = Math.floor(range / total) * total
 
   let draw = Infinity

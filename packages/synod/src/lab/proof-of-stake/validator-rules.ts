@@ -6,21 +6,13 @@ import { checkpointOf, differenceOf, justifiedOf } from './reference-branch.ts'
 import { entryIn, type ReferenceTree } from './reference-tree.ts'
 
 // The rules that an honest proof-of-stake validator must follow in a simulated run. Most compare it with an independent
-// implementation (`ReferenceTree`). They read these fields of a node's state:
-//   applied    its chain, up to the head
-//   decided    the final blocks
-//   open       the blocks that are not final yet
-//   votes      the votes that it has received, by validator
-//   latest     each validator's newest vote, as the fork choice counts it
-//   proofs     its evidence that a validator has cast conflicting votes, and can be "slashed"
+// implementation (`ReferenceTree`).
 //
 // Time is divided into epochs, and each epoch has one _checkpoint_ block, whose ID is the checkpoint's `root`. A vote
 // links a source checkpoint to a later target. Two thirds of the stake on a link from a _justified_ source justify the
 // target too. If the target is the very next checkpoint, they also _finalize_ the source.
 //
-// A block's _branch_ is the stakes and checkpoints that result from the chain up to that block. The reference computes
-// it as of the block itself (`branchOf`), or as of a later time (`branchAsOfEpoch`, `branchAsOfNow`). These can differ
-// without any further block, because votes are counted only when an epoch ends.
+// A block's _branch_ is the stakes and checkpoints that result from the chain up to that block.
 
 /**
  * Tests a node's state, and describes the violation, if any. The result is reported to a `Check`, which is the
@@ -33,7 +25,7 @@ function isTakingPart({ awaitsCheckpoint, tree, finalized }: ProofOfStakeState):
   return !awaitsCheckpoint && finalized.root in tree.entries
 }
 
-/** While the chain is empty, the head is the genesis block, whose ID is `ledger.chain`. */
+/** The last block of the node's chain (`applied`). At first that is the genesis block, whose ID is `ledger.chain`. */
 function headOf({ applied, ledger }: ProofOfStakeState): BlockId {
   return applied.at(-1)?.id ?? ledger.chain
 }
@@ -43,7 +35,7 @@ export function blockRule(reference: ReferenceTree): Rule {
   const checked = new Set<BlockId>()
 
   return (state) => {
-    // Skip the final blocks that were checked before.
+    // `decided` lists the node's final blocks, and `open` the others. Skip the final blocks that were checked before.
     const firstNew = state.decided.findLastIndex((id) => checked.has(id)) + 1
     for (const id of [...state.decided.slice(firstNew), ...state.open]) {
       const entry = state.tree.entries[id]
@@ -95,6 +87,7 @@ export function finalityRule(reference: ReferenceTree): Rule {
   return (state) => {
     if (!isTakingPart(state)) return undefined
     const heightFinalizedBy = (id: BlockId): number => {
+      // Votes are counted when an epoch ends, so a branch can finalize more as time passes, without a further block.
       const branch = reference.branchAsOfNow(state, id)
       // `branch.finalized` is an epoch. Look up its checkpoint, and then that block's entry in the node's tree.
       return entryIn(state, checkpointOf(branch, branch.finalized).root).height
@@ -115,7 +108,11 @@ export function finalityRule(reference: ReferenceTree): Rule {
   }
 }
 
-/** The votes that a node holds are genuine, count in the fork choice, and yield evidence if they conflict. */
+/**
+ * The votes that a node holds are genuine, count in the fork choice, and yield evidence if they conflict. For each
+ * validator, `votes` has the votes received from it, `latest` the one that the fork choice counts, and `proofs` any
+ * evidence that it has cast conflicting votes.
+ */
 export function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): string | undefined {
   for (const [validator, all] of Object.entries(votes)) {
     // The comparison is quadratic and runs at every step, so it covers only the newest votes.

@@ -10,10 +10,11 @@ export { selfishRound } from './selfish-miner.ts'
 export { withheldBlocks, type SelfishState } from './selfish-strategy.ts'
 export { timewarp } from './timewarp.ts'
 
-// The settings that a user gives for a simulated run are validated against this sample, which has every setting. Each
-// must have its sample's type, and most must be positive if their sample is. No run uses these values.
+// The settings that a user gives for a simulated run are validated against this sample. No run uses its values. Each
+// setting must have the same type as here. As a rule, a number must be positive, unless its sample is 0.
 const sampleSettings = {
   ...sharedSettingSamples,
+  // `maturity` is the number of blocks before a mining reward can be spent, which may be 0.
   proofOfWork: { ...defaultProofOfWorkOptions, maturity: 0 },
   /** The miners' total hash rate. */
   power: 1,
@@ -21,7 +22,7 @@ const sampleSettings = {
   liars: ['a'],
 }
 
-/** Registers proof of work with the simulator, as a `subject` (a system under test). The model checker has no model. */
+/** Registers proof of work as a system under test (a "subject") of the simulator. It has no `models` to explore. */
 export const proofOfWorkEntry: ProtocolEntry = {
   subjects: [registerSubject(proofOfWorkSubject, { settings: sampleSettings })],
   models: [],

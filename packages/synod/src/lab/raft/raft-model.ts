@@ -40,8 +40,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
 
-  // A search may begin after a scripted run. `before` are that script's events. To keep the search small, the script
-  // may also name events that the search must not try (`excluded`).
+  // A search may begin after a scripted run. `bounds.begin` selects the script, counting from 1, and 0 selects none.
+  // `before` are the script's events. To keep the search small, `excluded` names events that it must not try.
   const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
 
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
@@ -78,8 +78,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       duplicates,
       ...(damage && { damage }),
       ...(excluded && { excluded }),
-      // How often each timer may fire. With `repair`, a server with a damaged disk asks its peers again for what it
-      // lost.
+      // How often each timer may fire. The timer `repair` makes a server with a damaged disk repeat its requests for
+      // the records that it has lost.
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: raftInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
@@ -100,13 +100,16 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   }
 }
 
-/** Returns a server's first record: the initial membership, within a snapshot of `behind` entries unless that is 0. */
-function bootstrap(raft: Raft, nodes: readonly string[], behind: number): Durable[] {
+/**
+ * Returns a server's first record, which holds the initial membership. If `snapshotEntries` is not 0, the record
+ * describes a log whose first entries, that many, have already been replaced by a snapshot.
+ */
+function bootstrap(raft: Raft, nodes: readonly string[], snapshotEntries: number): Durable[] {
   const membership = simpleMembership(nodes)
   const initialRecord = raft.bootstrap(membership)
-  if (behind === 0) return [initialRecord]
+  if (snapshotEntries === 0) return [initialRecord]
 
-  const index = behind
+  const index = snapshotEntries
   const term = 0
   const snapshot = { index, term, membership }
   return [

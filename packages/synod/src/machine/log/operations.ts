@@ -13,10 +13,7 @@ import type { Note } from './notes.ts'
  * - A _command_ is an input to the user's state machine, and a _call_ is a caller's request to apply one. The call's
  *   _outcome_ is the command's result, or its rejection.
  * - A _session_ belongs to one member, which numbers its commands in it, so that a repeated command is recognized.
- * - A _timer_ is a command that is scheduled for later. It is _pending_ until it fires, _failed_ if its command has
- *   thrown, and _waiting_ while some member's code lacks its command.
- * - An _effect_ is an action outside the cluster that a command requests, and the leader performs.
- * - A _digest_ is a checksum of a member's state. Members compare digests to detect divergence.
+ * - A _timer_ is a command that is scheduled for later. It is _pending_ until it fires.
  * - A _note_ is a message from one member to the others that travels through the log.
  * - A _rule_, such as `keptTimers`, is a behavior that is turned on once all members run a release that has it. The
  *   _cluster level_ is the number that says which rules are on.
@@ -29,9 +26,6 @@ import type { Note } from './notes.ts'
 export type Operation =
   /** Opens a session, and closes those of the member's earlier starts. `opening` is the number of the current start. */
   | { readonly type: 'open'; readonly member: NodeId; readonly opening: number }
-  /**
-   * The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation.
-   */
   | InputsOperation
   | CommandOperation
   /**
@@ -44,8 +38,8 @@ export type Operation =
   | TimerOperation
   | RunOperation
   /**
-   * With `execution: 'leader'`, answers a call whose command need not run: the call already has an outcome, or must be
-   * refused. In any other case, this does nothing.
+   * With `execution: 'leader'`, the leader proposes this instead of a run for a call that has run before, such as a
+   * retry. It reports the call's stored outcome, or its refusal. If the call is new after all, it does nothing.
    */
   | { readonly type: 'repeat'; readonly command: CommandOperation }
   /**
@@ -59,7 +53,7 @@ export type Operation =
   | { readonly type: 'orderedQueries'; readonly text: string }
   /** Sets the retention of all idempotency keys, in milliseconds. */
   | { readonly type: 'retainKeys'; readonly retention: number; readonly time: number }
-  /** Removes the effect with this ID, which the leader has performed. */
+  /** Removes an _effect_, which is a command's request for an action outside the cluster, once it is performed. */
   | { readonly type: 'performed'; readonly effect: number }
   | { readonly type: 'digest'; readonly digest: Digest }
   /** Switches to a version of the user's machine. `kind` is how that version stores its state, such as `sqlite`. */
@@ -70,16 +64,23 @@ export type Operation =
   | { readonly type: 'nothing' }
   | Note
 
+/** The source of `Date.now()`, `Math.random()` and their like in an entry's commands. It must come first. */
 export interface InputsOperation {
   readonly type: 'inputs'
   /** The origin's wall clock, for commands that carry no time. */
   readonly time: number
   readonly seed: string
-  /** Names the cluster's history since its last restore or recovery, if the origin knows of one. */
+  /**
+   * Names the cluster's history since its last restore or recovery, if the origin knows of one. When the name changes,
+   * the IDs of effects jump ahead, so that those of the lost history are not used again.
+   */
   readonly lineage?: string | undefined
 }
 
-/** The operations of the rule `keptTimers`. */
+/**
+ * The operations of the rule `keptTimers`, which keeps the timers that cannot run. A timer is _failed_ if its command
+ * has thrown, and _waiting_ while some member's code lacks its command.
+ */
 export type TimerOperation =
   /** Like `fire`, but does nothing after a switch to another version, which may lack the timer's command. */
   | {
@@ -104,7 +105,7 @@ export type TimerOperation =
 export interface CallIdentity {
   readonly session: number
   readonly sequence: number
-  /** The proposer no longer waits for any command with a lower sequence number. */
+  /** The lowest sequence number that the proposer still waits for. The session's earlier outcomes can be deleted. */
   readonly lowest: number
   /** The idempotency key that the caller has given. */
   readonly key: CommandKey | undefined
@@ -168,7 +169,7 @@ export interface TimerSubject {
   readonly sum: number
 }
 
-/** A checksum of one member's state after it applied the entry at `index`. */
+/** A checksum of one member's state after it applied the entry at `index`. Members compare their digests. */
 export interface Digest {
   readonly member: NodeId
   readonly index: Index

@@ -4,8 +4,14 @@ import type { EngineStatus, Index } from '../../core/index.ts'
  * Tracks the replay of the log after a start. The state machine begins with a snapshot, and applies the later entries
  * again. Until it has caught up, its state is older than when the member stopped, so it must not serve local reads.
  *
- * The member reports its progress by calling `opened`, then `started`, and then `advance` repeatedly. The host program
- * can ask two things: whether the replay `isComplete`, and when it has got as far as it can alone (`whenSettled`).
+ * The member reports its progress by calling `opened`, then `started`, and then `advance` repeatedly. There are two
+ * milestones:
+ *
+ * - The replay is _settled_ once the member has applied all that it can without its peers.
+ * - It is _complete_ once the state is known to be as new as before the restart.
+ *
+ * With an engine that stores its commit index, these usually coincide. But suppose that the log ends at 100, and the
+ * engine knows only that a snapshot at 80 is committed. The replay is then settled at 80, and complete at 100.
  */
 export class Replay {
   /** The replay is complete when this index is applied. It is unknown, and so Infinity, until the journal is read. */

@@ -39,20 +39,20 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
     return
   }
 
-  // This must be computed first, because `recognizeLeader` raises the promise to the leader's ballot.
+  // If the cluster has recovered from a loss of data without this member, the member may have decided values that the
+  // others have discarded. It then only follows the new leader and stops, so that the host can look for such values
+  // before it delivers the next message. The test comes first, because `recognizeLeader` raises `state.promised`.
   const missedRecovery = isAfterRecovery(ballot, state.promised)
   recognizeLeader(paxos, ballot, from)
-  // This member may have decided values that the recovery has discarded. Stop here, so that the host can check for such
-  // values before it delivers the next message.
   if (missedRecovery) return
 
   const accepted = newlyAccepted(paxos, message)
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
 
-  // Decide before responding, so that the response says how far this member has now decided. During a membership change
-  // (`isChanging`), the leader releases the old voters once enough new ones have decided far enough. This member must
-  // then not forget its decisions in a crash, so `reportDecided` writes them to the journal before the response leaves.
+  // Decide before responding, so that the response says how far this member has now decided.
   decideThrough(paxos, decided)
+  // During a membership change, the leader releases the old voters once enough new ones report that they have decided
+  // far enough. Such a report must survive a crash, so `reportDecided` first writes the decisions to the journal.
   if (isChanging(paxos)) reportDecided(paxos)
 
   acknowledge(paxos, message, from)
@@ -69,8 +69,8 @@ function isHeartbeat({ proposals }: Accept): boolean {
 
 /**
  * Whether a recovery has taken place since this member made its promise. If most members lose records, the operator may
- * allow a _recovery election_, which can discard values. The rounds of ballots are divided into ranges, called
- * _generations_, and each recovery election jumps to the start of a new one.
+ * allow a _recovery election_, which can discard values. Such an election jumps to the next multiple of a billion
+ * rounds, which ordinary elections never reach. `generationOf` counts those billions.
  */
 function isAfterRecovery(ballot: Ballot, promised: Ballot): boolean {
   return generationOf(ballot.round) > generationOf(promised.round)

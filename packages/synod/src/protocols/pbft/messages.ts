@@ -26,8 +26,8 @@ export interface Signed {
 export type Content = 'operations' | 'contact'
 
 /**
- * A client request (§4.1). Each member acts as the paper's client, and signs its own commands. `command.origin` is that
- * member. `command.sequence` numbers the member's requests, and is not a position in the total order.
+ * A client request (§4.1). Each member acts as the paper's client, and signs its own commands. `command.origin` is
+ * that member. `command.sequence` numbers the member's requests, and is not a position in the total order.
  */
 export interface Request {
   readonly type: 'request'
@@ -36,8 +36,9 @@ export interface Request {
   /** The signature of `command.origin`. */
   readonly signature: Signature
   /**
-   * The number of the member's previous request, if that is still in flight. It is neither signed nor stored, and counts
-   * only in a message from the member itself.
+   * If the member's previous request is still in flight, this is its `command.sequence`. The primary then orders that
+   * request first, even if this one arrives earlier. The field is neither signed nor stored, so it counts only in a
+   * message from the member itself.
    */
   readonly after?: number
 }
@@ -117,8 +118,8 @@ export interface NewView {
   readonly signature: Signature
 }
 
-// Retransmission messages, from §5.2 of Castro's thesis. They are not signed, because everything that a replica accepts
-// from them is proved by the signatures that they contain.
+// Retransmission messages, from §5.2 of Castro's thesis. They are not signed, because everything that a replica
+// accepts from them is proved by the signatures that they contain.
 
 /** The sender's progress. Receivers respond with whatever the sender is missing. */
 export interface Status {
@@ -280,9 +281,9 @@ export type SingleMessage =
   | Offer
 
 /**
- * To save a disk sync, a replica sends a prepare before it is in the journal. It first records this range: in `view`,
- * it may have sent a prepare for any sequence number up to `through`. After a restart, it casts no new vote in that
- * range.
+ * To save a disk sync, a replica sends a prepare before it is in the journal. A crash could then make it forget the
+ * prepare, and send a conflicting one. So it first records a whole range: in `view`, it may have sent a prepare for any
+ * sequence number up to `through`. After a restart, it casts no new vote in that range.
  */
 export interface Voting {
   readonly view: View
@@ -326,7 +327,10 @@ export interface Head {
   readonly changing: ViewChange | undefined
   readonly newView: NewView | undefined
   readonly stable: StableCheckpoint
-  /** The final stable checkpoints of earlier configurations, for replicas that missed a membership change. */
+  /**
+   * The stable checkpoint with which each earlier configuration ended. A replica that has missed membership changes
+   * knows only its old voters, and verifies these one after another.
+   */
   readonly seals: readonly StableCheckpoint[]
   /** The replica's own checkpoint vote. */
   readonly checkpoint: Checkpoint | undefined

@@ -71,7 +71,7 @@ export function recordLater(pbft: PbftContext, change: Durable): void {
   fold(pbft, change)
   state.unwritten.push(change)
 
-  // A record that completes a change of voters is not put off.
+  // If applying the record has changed the voters, write it now after all.
   if (state.configuration !== configuration) {
     writeRecords(pbft)
     resetForNewVoters(pbft, membership)
@@ -87,7 +87,8 @@ export function writeRecords({ state, env }: PbftContext): void {
 function resetForNewVoters({ state, env }: PbftContext, former: Membership): void {
   const decided = decidedOf(state)
 
-  // Stop timing and suspecting the old primary.
+  // Stop watching the old primary: for an event that is overdue (`awaited`), and for silence. Also reset the count of
+  // fruitless view changes, each of which has doubled the timeout.
   state.awaited = undefined
   env.clearTimer('viewChange')
   state.suspectsPrimary = undefined
@@ -104,9 +105,10 @@ function resetForNewVoters({ state, env }: PbftContext, former: Membership): voi
   state.checkpoints = {}
   state.missing = []
   state.claims = {}
+  // The new primary assigns sequence numbers from the one after this.
   state.lastOrdered = decided
 
-  // Drop the waiting requests of removed members.
+  // `waiting` has the next request of each member, which has yet to be executed. Drop those of removed members.
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
   // `ageAtPrimary` is how long the primary has had a request. The new primary may not have the remaining ones at all.
   for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined

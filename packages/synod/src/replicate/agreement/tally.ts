@@ -5,8 +5,8 @@
  * A member that has installed a peer's snapshot has a _copy_ of that peer's state. A copy agrees with its source even
  * if the source is wrong. So if b has copied a, and c differs from both, then a and b do not outvote c.
  *
- * This member's digest can exist twice: as its report in the log, and as `own`, the newest digest that this process has
- * computed. The two can differ, because the report may date from before a restart.
+ * In this file, `own` is the newest digest that this process has computed. The log may also have a report from this
+ * member for the same index. That report may date from before a restart, and so may differ from `own`.
  *
  * @module
  */
@@ -14,14 +14,20 @@ import type { Index, NodeId } from '../../core/index.ts'
 import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
 
 /**
- * One member's digest, as it is in the log. It inherits these checksums from `Sums`:
+ * One member's digest, as it is in the log. It inherits three fields from `Sums`:
  *
  * - `sum` is the checksum of the state's snapshot.
  * - `content` is a second checksum, for machines that can write different snapshots of equal states. It is null if the
- *   state has none, and undefined if the state has one whose value this member does not know.
- * - `extra` covers the parts of the state that `sum` omits, if there are any.
+ *   state has none, and undefined if its value is not known here.
+ * - `extra` has checksums of the parts of the state that `sum` omits, if there are any.
  *
- * `isSame` holds for two digests if their `sum` or their `content` matches, and no `extra` checksum differs.
+ * Unless an `extra` checksum differs, two digests compare as follows:
+ *
+ *     `sum`      `content`               result
+ *     matches    anything                `isSame`
+ *     differs    the same number         `isSame`
+ *     differs    undefined in either     neither, because the contents may still turn out to match
+ *     differs    anything else           `isDifferent`
  */
 export interface Report extends Sums {
   readonly member: NodeId
@@ -42,10 +48,7 @@ export interface Difference {
   readonly index: Index
 }
 
-/**
- * Whether the states are known to differ. Two reports can be neither the same nor different: if their `sum` differs and
- * one `content` is unknown, the contents may still turn out to match.
- */
+/** Whether the states are known to differ. This is not simply the opposite of `isSame`: see the table above. */
 function isDifferent(a: Sums, b: Sums): boolean {
   return !isSame(a, b) && a.content !== undefined && b.content !== undefined
 }

@@ -42,7 +42,8 @@ export class TimerJobs {
   async fire(count: number): Promise<boolean> {
     const { member, machine, executor } = this.parts
 
-    // Older releases cannot apply a leader's writes, so this mode is off until the cluster has finalized its upgrade.
+    // `rules.runs` says that all members can apply a leader's writes. It is false until the cluster has finalized its
+    // upgrade from a release that cannot.
     const mayRunOnLeader = machine.rules.runs
     if (!mayRunOnLeader) return false
 
@@ -65,10 +66,10 @@ export class TimerJobs {
     const now = Math.max(machine.clock, clock.reading)
     const due = machine.system.timers.pending.earliest(now, count)
 
-    const suspect = due.findIndex((timer) => attemptsOfOthers(timer, executor.id) > 0)
-    // If the suspect comes first, take only the suspect. Otherwise take the timers before it.
-    if (suspect === 0) return due.slice(0, 1)
-    return suspect < 0 ? due : due.slice(0, suspect)
+    const suspectIndex = due.findIndex((timer) => attemptsOfOthers(timer, executor.id) > 0)
+    // If the suspect comes first, take only the suspect. Otherwise take the timers before it, or all if there is none.
+    if (suspectIndex === 0) return due.slice(0, 1)
+    return suspectIndex < 0 ? due : due.slice(0, suspectIndex)
   }
 
   /** Queues a job for the timer. Resolves when the job has finished, or when the executor has given it up. */
@@ -98,6 +99,7 @@ export class TimerJobs {
     const timer = state.system.timers.pending.get(name)
     if (timer === undefined || !isAttemptedBy(timer, executor.id)) return undefined
 
+    // `speculation.time` is the time that the command would see. It must not be before the timer's own time.
     const isTooEarly = timer.time > speculation.time
     if (isTooEarly) return undefined
 

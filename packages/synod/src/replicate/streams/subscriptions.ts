@@ -68,8 +68,11 @@ export class Subscriptions {
   }
 
   /**
-   * Gives the waiting subscriptions their starting position, if there is one now. Commands may have been waiting for
-   * the same change of state. This runs synchronously, before those are sent, so the subscribers get their events.
+   * Gives the waiting subscriptions their starting position, if there is one now.
+   *
+   * Suppose that a program subscribes and then sends a command, while the member is still catching up. Both wait for
+   * the same change of state. This method takes the position synchronously, before the command is sent, so the
+   * subscriber does not miss the command's events.
    */
   private stateChanged(): void {
     const position = this.startingPositionNow()
@@ -83,8 +86,9 @@ export class Subscriptions {
    */
   private startingPositionNow(): string | Failure | undefined {
     const { member, machine, state } = this.parts
-    // A member of a new cluster has no history to catch up with.
+    // A member that is catching up would start the subscription in the past, unless its cluster is new and has no past.
     const isCurrent = state.allows.localReads && (state.name !== 'catchingUp' || member.isNewCluster)
+    // `refusal` is undefined until the member stops.
     return isCurrent ? machine.position : member.refusal
   }
 
@@ -129,10 +133,10 @@ export class Subscriptions {
     decode: (text: string) => unknown,
   ): AsyncGenerator<Emitted<unknown>, void, void> {
     const { member, machine } = this.parts
-    const first = await abortable(start, signal)
-    // `first` is a failure only if the signal was aborted or the member has stopped. The loop below does not run then,
-    // so the empty position is never used.
-    let position = typeof first === 'string' ? first : ''
+    const startOrFailure = await abortable(start, signal)
+    // A failure means that the signal was aborted or the member has stopped. The loop below does not run then, so the
+    // empty position is never used.
+    let position = typeof startOrFailure === 'string' ? startOrFailure : ''
     let sliceBegan = member.now()
 
     while (!this.mustStopDelivering(signal)) {
@@ -143,7 +147,7 @@ export class Subscriptions {
       }
 
       // A subscriber that is behind never has to wait for events, so it would keep the event loop to itself. Make it
-      // pause after each time slice.
+      // pause after each time slice. Without a backlog, it waits for the next event anyway, and a new slice begins.
       const hasBacklog = machine.position !== position
       if (hasBacklog && member.now() - sliceBegan < sliceMs) continue
       if (hasBacklog) await this.waits.sleep(0, signal)
@@ -190,6 +194,7 @@ export class Subscriptions {
     const { member, machine } = this.parts
     for (;;) {
       const read = await member.read(() => machine.position)
+      // `read.state` is what the function above has returned.
       if (!isError(read)) return read.state
       if (this.mustStopDelivering(signal)) return asRejected(read)
       await this.waits.sleep(retryMs, signal)

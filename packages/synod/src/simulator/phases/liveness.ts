@@ -28,13 +28,13 @@ function startupTime(patience: Milliseconds): Milliseconds {
 }
 
 /**
- * Checks liveness after the faults have ended. A core, which is a quorum with sound disks and working links among its
- * nodes, must make progress within a time limit. The other nodes stay faulty: crashed, unable to send or receive, or
- * almost cut off. A partially synchronous protocol must tolerate this, because messages within the core now arrive in
- * time.
+ * Checks liveness after the run's faults have ended. A _core_, which is a quorum with sound disks and working links
+ * among its nodes, must make progress on its own. The steps are:
  *
- * All links are cut until the core is chosen, so that the whole cluster cannot make the progress beforehand. A core
- * always exists, unless the plan itself has permanently removed too many nodes.
+ * 1. Cut all links, so that the whole cluster cannot make the progress beforehand.
+ * 2. Choose the core. One always exists, unless the run's plan has permanently removed too many nodes.
+ * 3. Give each other node a lasting fault: it is crashed, unable to send or receive, or almost cut off.
+ * 4. End the partition of step 1, and wait for the core's progress within a time limit.
  *
  * Returns the core and the time that it took, or undefined if the check failed or there is no core.
  */
@@ -44,9 +44,9 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const { world, subjectRun, patience } = context
   removeObstacles(context)
 
-  // This cuts all links, until `partition.end()`.
   const partition = new TotalPartition(world)
-  // The choice of the core depends on what the nodes hold, which is known only once they have read their disks.
+  // Wait for the whole startup time. The choice of the core depends on what the nodes hold, which is known only once
+  // they have read their disks.
   context.advance(startupTime(patience), () => false)
   if (!awaitAdminOperations(context)) return undefined
   const core = chooseCore(context)
@@ -88,6 +88,7 @@ function imposeFaultsOutside<Simulated extends SimulatedNode, Node>(
 /** Restarts the processes that a disk fault has halted, and speeds up the links that are too slow for any progress. */
 function removeObstacles<Simulated extends SimulatedNode, Node>(context: LivenessContext<Simulated, Node>): void {
   const { world, subjectRun } = context
+  // `halted` has the reason if a node's process has stopped by itself.
   for (const node of world.nodes.values()) {
     if (node.halted?.code === 'disk') world.start(node.id)
   }
@@ -122,7 +123,7 @@ function chooseCore<Simulated extends SimulatedNode, Node>(
   const { world, subjectRun } = context
   // A disk that was wiped never holds its old data again.
   const unwiped = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
-  // `member` is a node's process, and `halted` is set if that has stopped by itself.
+  // `member` is a node's process. It is undefined while the node is down.
   const candidates = unwiped.filter(({ member, halted }) => member !== undefined && halted === undefined)
 
   const core = subjectRun.core(candidates.map(({ id }) => id))

@@ -23,16 +23,13 @@ import {
 // - A _bad block_ cannot be read. A process repairs it by writing the whole block again.
 // - A _misdirected_ write reports success, but lands on another sector of its file.
 //
-// A member finds such damage when it reads its _journal_, a write-ahead log that consists of files called segments. But
-// damage to the journal's last write looks just like a write that a power failure has interrupted. The member would
-// discard it without suspecting a loss, and no protocol can survive that. The damage is recognizable only once the
-// write is _witnessed_, which means that a later write proves that it had completed.
+// A member finds such damage when it reads its _journal_, a write-ahead log that consists of files called segments.
+// Suppose that the journal has the writes 1, 2 and 3. If 2 is damaged, the member notices, because 3 proves that 2 had
+// completed: 3 is a _witness_ of 2. But if 3 is damaged, it looks like a write that a power failure has interrupted.
+// The member would discard it without suspecting a loss, and no protocol can survive that.
 //
-// The disk helps the simulator to stay clear of unrecognizable damage in two ways:
-//
-// - It remembers each file's last few writes, which must not be damaged (`isWitnessed`).
-// - It tells whether a misdirected write still awaits its witness (`unwitnessed`). Until then, the simulator does not
-//   stop the member.
+// So the simulator must avoid damage that has no witness. It does not damage a file's last few writes (`isWitnessed`),
+// and it does not stop a member whose misdirected write has no witness yet (`unwitnessed`).
 
 /**
  * How many of a file's last writes count as not witnessed. A journal makes four writes when it starts, and none of them
@@ -72,9 +69,13 @@ export class VirtualDisk implements Disk {
    */
   unwitnessed: { readonly name: string; saved: boolean } | undefined
   /**
-   * Whether the disk has refused a write because of a _missed_ repair. That happens when a process rewrites a bad
-   * block, the rewrite is misdirected, and the process later writes to the block, which it wrongly believes to be
-   * repaired. The process could not have avoided that error, so the simulator excuses it for stopping.
+   * Whether a write has failed because of a _missed_ repair:
+   *
+   * 1. A process rewrites a bad block to repair it.
+   * 2. That write is misdirected, so the block stays bad, but the process cannot know.
+   * 3. The process later writes to a part of the block, and gets an error.
+   *
+   * The process could not have avoided that error, so the simulator excuses it for stopping.
    */
   hasRefusedMissed = false
   /**
@@ -182,6 +183,7 @@ export class VirtualDisk implements Disk {
 
   /** Handles a write that lands where it should. Returns an error if it fails on a bad block. */
   private onWriteInPlace(name: string, inode: Inode, written: Write): DiskError | undefined {
+    // This makes the bad blocks readable that the write replaces, and tells which of four cases has occurred.
     const result = repairBlocks(inode, written.offset, written.bytes.length)
 
     switch (result) {
@@ -212,6 +214,7 @@ export class VirtualDisk implements Disk {
       inode.synced = patch(inode.synced, written.offset, written.bytes)
     }
 
+    // `recent` has the file's last writes, which `sparesRecentWrites` protects from damage.
     inode.recent.push(written)
     if (inode.recent.length > recentWrites) inode.recent.shift()
   }
@@ -290,7 +293,7 @@ export class VirtualDisk implements Disk {
     if (directory.unsyncedCount > 0) this.suffer('lostWrite')
     directory.loseUnsynced()
 
-    // Then the contents of each file.
+    // Then the contents of each file. For each sector, `tear` asks how many of the unsynced writes have reached it.
     for (const inode of new Set(this.names.values())) {
       tear(
         inode,

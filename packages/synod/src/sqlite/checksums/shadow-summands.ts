@@ -3,13 +3,13 @@ import type { Fields, RowChange } from '../changeset.ts'
 import { hashedWhole } from './row-hash.ts'
 import { columnsOf, identifier, type Shadow } from '../tables.ts'
 
-// A virtual table, such as a full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables. This file turns
-// the changes of a shadow table into a term of the virtual tables' 32-bit checksum. Each new value adds its hash, and
-// each old value subtracts its hash. `>>> 0` keeps the sum within 32 bits.
-//
-// A `RowChange` has the row's `key`, and its fields `before` and `after` the change. The first list is empty for an
-// insert, and the second for a deletion. In an update, the unchanged fields are undefined. `hashedWhole(hash, value)`
-// extends a hash by one more value.
+// A virtual table, such as a full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables. The checksum of
+// the virtual tables is a 32-bit sum of hashes, so it can be updated without reading the tables again: when a value
+// changes from x to y, the checksum changes by hash(y) − hash(x). This file computes that difference, the _summand_,
+// for one shadow table. `>>> 0` keeps a sum within 32 bits.
+
+// A `RowChange` has the row's `key`, and the lists of its fields `before` and `after` the change. `before` is empty for
+// an insert, and `after` for a deletion. In an update, the unchanged fields are undefined.
 
 /** Returns the recorded changes to the rows of a table. */
 export type ChangesOf = (table: string) => Iterable<RowChange>
@@ -30,7 +30,8 @@ export function textSummand({ name, columns }: Shadow): Summand {
 function sumOfValues(table: string, changes: Iterable<RowChange>, first: number, end: number): number {
   let sum = 0
   for (const { key, before, after } of changes) {
-    // The hashes depend on the table and the row's key, so that moving a value to another row changes the sum.
+    // `hashedWhole(hash, value)` extends a hash by one more value. Each hash begins with the table and the row's key,
+    // so that moving a value to another row changes the sum.
     const seed = [table, key].reduce(hashedWhole, 0)
     const add = (fields: Fields, sign: number): void => {
       for (const [at, field] of fields.slice(first, end).entries()) {
@@ -58,8 +59,10 @@ const coordinateBytes = 4
 
 /** Returns the size of one entry in the nodes of the R*Tree `tree`. */
 function entryBytesOf(db: DatabaseSync, tree: string, rowidTable: string): number {
-  // The tree has the columns: ID, coordinates, the user's columns. Its `_rowid` table has: ID, leaf, the user's
-  // columns. The ID and the user's columns cancel out in the difference, and the 1 makes up for the leaf column.
+  // Count the coordinates by comparing the columns of the two tables. In this example, 4 + 1 − 3 gives 2:
+  //
+  //     the tree              id, minX, maxX, label
+  //     its `_rowid` table    id, leaf, label
   const declaredCoordinates = columnsOf(db, tree).length + 1 - columnsOf(db, rowidTable).length
 
   // A Geopoly table (SQLite's R*Tree of polygons) declares no coordinates, but stores four for the bounding box.
@@ -77,9 +80,9 @@ function entryBytesOf(db: DatabaseSync, tree: string, rowidTable: string): numbe
  * Suppose that inserting row C splits a leaf with the rows A and B into the leaves (A) and (B, C). The old leaf
  * subtracts the hashes of A and B, and the new leaves add those of A, B and C. Only C's remains, as without a split.
  */
-export function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summand {
-  const rowidTable = `${owner}_rowid`
-  const entryBytes = entryBytesOf(db, owner, rowidTable)
+export function treeSummand(db: DatabaseSync, { name: nodeTable, owner: tree }: Shadow): Summand {
+  const rowidTable = `${tree}_rowid`
+  const entryBytes = entryBytesOf(db, tree, rowidTable)
 
   const query = db.prepare(`SELECT nodeno FROM ${identifier(rowidTable)} WHERE rowid = ?`)
   query.setReadBigInts(true)

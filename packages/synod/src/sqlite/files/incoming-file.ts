@@ -3,14 +3,16 @@ import { CheckedFile } from './checked-file.ts'
 import type { Edit } from '../medium.ts'
 
 /**
- * The file is synced after each this many bytes. One large sync at the end would delay the syncs of the member's log.
+ * A sync starts whenever this many bytes have been written. One large sync at the end would delay the syncs of the
+ * member's log.
  */
 const syncBytes = 16 * 2 ** 20
 /** How much of the file one call of `verifyAndEdit` verifies. */
 const verifiedBytesPerStep = 2 ** 20
 
 /**
- * The file in which a member receives a snapshot of a database, before that replaces its own. The owner:
+ * The file in which a member receives a snapshot of a database. Before the file replaces the member's own database, it
+ * is verified, and then _edited_: the member writes its own bookkeeping into it, such as its log index. The caller:
  *
  * 1. calls `write` with each chunk,
  * 2. calls `verifyAndEdit` until it returns true, and `sync` until it returns false,
@@ -23,7 +25,7 @@ export class IncomingFile {
   private readonly descriptor: number
   /** The file as a database. It is opened by the first `verifyAndEdit`, when all pages have arrived. */
   private database: CheckedFile | undefined
-  /** The steps of the edit. Undefined until the file is verified. */
+  /** Each call of `next` performs one step of the edit. Undefined until the file is verified. */
   private editing: Iterator<void> | undefined
   /** How many bytes of pages were written since the last sync began. */
   private unsyncedBytes = 0
@@ -35,6 +37,7 @@ export class IncomingFile {
 
   constructor(path: string) {
     this.path = path
+    // Remove any earlier file, with the two files that SQLite keeps beside it for its write-ahead log.
     for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true })
     this.descriptor = openSync(path, 'wx', 0o600)
   }
@@ -91,6 +94,7 @@ export class IncomingFile {
     fdatasync(this.descriptor, (error) => {
       this.isSyncing = false
       this.syncFailure ??= error ?? undefined
+      // If `close` was called during this sync, it has left the descriptor open for it.
       if (this.isClosed) closeSync(this.descriptor)
     })
     return true

@@ -44,9 +44,9 @@ export function clientAt(record: Recorded, at: number, { sequence, requests }: P
   // Prefer a client whose request has got the sequence number. `calls` are the requests that clients have made so far,
   // and any other accepted request has no client to draw.
   const calls = record.calls.filter((call) => call.at <= at)
-  const numberedRequests = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
+  const acceptedCalls = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
   // A faulty primary may have given that number to several requests, so take the one with the most replies.
-  const mostAnswered = numberedRequests
+  const mostAnswered = acceptedCalls
     .map(clientOf)
     .toSorted((a, b) => a.replies.length - b.replies.length)
     .at(-1)
@@ -90,10 +90,11 @@ export function ClientLane({
 
   // The width of the status box is estimated from the number of characters.
   const characterWidth = isRoomy ? 8 : 6.4
+  // The text gets a margin of 6 on each side.
   const width = 12 + (status?.length ?? 0) * characterWidth
 
-  // The replies' arrows end just below the status box, which reaches 11 pixels below the line. They are spread evenly
-  // over the column in the members' order, and shifted to the right by 0.3 of the distance between two of them.
+  // Where a replica's reply ends: just below the status box, which reaches 11 pixels below the line. The replies are
+  // spread over the column. With four members, they end at 1.3, 2.3, 3.3 and 4.3 fifths of its width.
   const endOf = (id: NodeId): Point => [
     left + ((right - left) * (members.indexOf(id) + 1.3)) / (members.length + 1),
     y + 12,
@@ -102,6 +103,7 @@ export function ClientLane({
   return (
     <g class="reply">
       <line class="client-line" x1={namesWidth - 4} x2={right} y1={y} y2={y} />
+      {/* The client's icon. */}
       <Figure transform={`translate(16 ${y}) scale(1.5)`} />
       <text class="client-name" x={14} y={y - 20}>
         client

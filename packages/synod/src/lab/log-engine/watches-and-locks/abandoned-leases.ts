@@ -7,10 +7,9 @@ import type { LessorMember } from '../../../store/index.ts'
 // Leases run on a clock of their own, the _lease clock_, which only a working leader advances. Now and then the leader
 // writes that clock's time to the log, in a _checkpoint_, so that the next leader can continue from there.
 //
-// A lease may thus outlive its TTL by any amount of real time, as long as no leader is working. So the check measures
-// the time for which leaders work. Each leader submits a _probe_, an empty command, at regular intervals. As long as
-// its probes are applied in time, it is evidently working. Once leaders have worked long enough, the lease must be
-// gone.
+// While no leader is working, a lease may thus outlive its TTL by any amount of real time. So the check counts only the
+// time for which leaders work. Each leader submits a _probe_, an empty command, every 500 ms. An unbroken _streak_ of
+// probes that are applied in time shows that the leader is working.
 //
 // For example, a lease is abandoned in term 1, with a limit of 5100 ms:
 //
@@ -22,8 +21,8 @@ import type { LessorMember } from '../../../store/index.ts'
 /** The interval between two probes, in milliseconds. */
 export const probeInterval = 500
 /**
- * When a leader is replaced, the time since its last checkpoint is lost to the lease clock. To make up for that, this
- * many probes at the beginning of each streak do not count as working time.
+ * When a leader is replaced, the lease clock loses the time since that leader's last checkpoint. The check must not
+ * count more time than the lease clock does, so it leaves out this many probes, or 1500 ms, of each streak.
  */
 const uncountedProbes = 3
 
@@ -40,7 +39,7 @@ interface Streak {
 interface Abandoned {
   /** The newest term when the lease was abandoned. Its leader may have renewed the lease, so only later ones count. */
   readonly abandonedInTerm: number
-  /** The lease must be gone once leaders have worked for this long. */
+  /** The lease must be gone once leaders have worked for this long: its TTL plus a grace period. */
   readonly limit: Milliseconds
   /** The time for which leaders have worked so far. */
   worked: Milliseconds

@@ -27,12 +27,8 @@ interface KeeperParts {
 }
 
 /**
- * To recognize a repeated batch, the members remember its client. They remember only a limited number of clients, and a
- * faulty member can push this one out by having 100,000 batches applied. The members apply a forgotten client's batch
- * only if it was signed with a recent overview of the cluster.
- *
- * So if none of its batches has been applied for this long, the client assumes that it may have been forgotten, and
- * gets a new overview before it signs another batch.
+ * If none of its batches has been applied for this long, the client assumes that the members may have forgotten it.
+ * `maySign` explains why that matters.
  */
 const forgottenAfterMs = 5000
 /** How often a busy client gets a new overview, to notice changes of the membership. */
@@ -87,9 +83,9 @@ export class OverviewKeeper {
     const interval = hasHadLateBatch ? overviewWhileLateMs : overviewEveryMs
     const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= interval
 
-    const blocksCommands = commandLane.hasUnsent && !this.maySign(now)
-    // Only one refresh runs at a time, and only if one of these two reasons holds.
-    if (this.refreshCall !== undefined || !(isOld || blocksCommands)) return
+    const areCommandsBlocked = commandLane.hasUnsent && !this.maySign(now)
+    // Do nothing if a refresh is already in flight, or if there is no reason for one.
+    if (this.refreshCall !== undefined || !(isOld || areCommandsBlocked)) return
 
     this.refreshBeganAt = now
     this.refreshCall = this.query((overview) => {
@@ -102,10 +98,13 @@ export class OverviewKeeper {
   }
 
   /**
-   * Whether another batch of commands may be signed with the current overview. It may not if the members could have
-   * forgotten this client since that overview, which is so in two cases:
+   * Whether another batch of commands may be signed with the current overview.
    *
-   * - Since the overview arrived, they have reported that they do not know a command's outcome.
+   * To recognize a repeated batch, the members remember its client. They remember only a limited number of clients, and
+   * a faulty member can push this one out by having 100,000 batches applied. A forgotten client's batch is applied only
+   * if it was signed with a recent overview. So a new overview is needed whenever this client may have been forgotten:
+   *
+   * - Since the overview arrived, the members have reported that they do not know a command's outcome.
    * - For `forgottenAfterMs`, there has been neither a new overview nor an agreed outcome.
    */
   maySign(now: number): boolean {
