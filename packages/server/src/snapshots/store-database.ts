@@ -23,8 +23,9 @@ const pagesPerStep = 64
 
 /**
  * Streams the store's state at one revision as an etcd database, while writes continue. This serves backups and
- * snapshot downloads. The database is a bbolt file, which consists of "buckets" of rows that are sorted by key. Call
- * `prepare` until it returns true, then `next` until it returns undefined, and `close` in any case.
+ * snapshot downloads. The database is a bbolt file, which consists of "buckets" of rows that are sorted by key.
+ *
+ * Call `prepare` until it returns true, then `next` until it returns undefined, and `close` in any case.
  *
  * The keys are not copied. The store keeps every put and deletion (a "change") in its revision log and never modifies
  * one, so they are read from there. A "place" is the position of one change in that log. A compaction would free old
@@ -48,7 +49,7 @@ export class StoreDatabase implements SnapshotSource {
   /**
    * The places of the changes that belong in the database, because a read or a watch can still return them. The log may
    * also hold millions of changes that a compaction has made obsolete. The writer goes through the rows twice, and with
-   * this set, the log is searched only once.
+   * this set, the log is searched only once. The set stores consecutive places as one _run_.
    */
   private readonly readable = new PlaceRuns()
   /** The preparation, which `prepare` advances. */
@@ -136,13 +137,17 @@ export class StoreDatabase implements SnapshotSource {
   /** The rows of the bucket `meta`, sorted by key as the writer needs them. */
   private *metaRows(): Generator<Row> {
     const isCompacted = this.compacted !== 0
-    const row = (name: string): Row => ({
+    // The value of these rows is the compacted revision, in etcd's encoding.
+    const compactionRow = (name: string): Row => ({
       key: Buffer.from(name),
       value: revisionKey(this.compacted, /* position */ 0),
     })
-    if (isCompacted) yield* [row(compactionRows.finished), row(compactionRows.scheduled)]
+
+    // etcd records both the last compaction that has finished, and the last that was requested. Here they are the same.
+    if (isCompacted) yield* [compactionRow(compactionRows.finished), compactionRow(compactionRows.scheduled)]
+    // This row names the etcd version whose format the file has.
     yield storageVersionRow
     // This row tells a reader that the file has the deletions of the compacted revision.
-    if (isCompacted && this.hasCompactedRevision) yield row(deletionsKeptRows.synod)
+    if (isCompacted && this.hasCompactedRevision) yield compactionRow(deletionsKeptRows.synod)
   }
 }

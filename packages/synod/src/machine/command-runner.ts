@@ -65,6 +65,7 @@ export class CommandRunner {
   /** What the last command has thrown on this member. Unlike its outcome, that has a stack trace. */
   lastError: unknown
   private readonly state: CommandHost
+  /** The user's `code`, the `guard`, and an `observer` that is told what happens. */
   private readonly parts: StateParts
 
   constructor(state: CommandHost, parts: StateParts) {
@@ -72,7 +73,10 @@ export class CommandRunner {
     this.parts = parts
   }
 
-  /** Runs a command. `requests` holds changes to timers that take effect together with it. */
+  /**
+   * Runs a command. `entry` is the log entry that holds it, possibly among others. `requests` holds changes to timers
+   * that take effect together with the command.
+   */
   applyCommand(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
     if (!this.state.isSupported) throw this.parts.code.unsupported(this.state.version)
 
@@ -112,7 +116,8 @@ export class CommandRunner {
     this.state.inForce.command = usualCommandRules
 
     return this.runUserCode(entry, transaction, (context) => {
-      // The command comes straight from a client, so `admit` first checks that clients may call it with this input.
+      // The command comes straight from a client. So `admit` first looks it up among the commands that this version of
+      // the machine declares (its handlers), and checks that clients may call it with this input.
       const { name, input } = admit(handlersOf(code.machine)?.at(this.state.version), 'commands', decodeValue(text))
       return this.state.storage.apply(input === undefined ? [name] : [name, input], context)
     })
@@ -129,8 +134,10 @@ export class CommandRunner {
     const { guard } = this.parts
 
     // The guard calls `attempt` to learn what the command throws, and may hold a vote if there is an error. Here,
-    // `attempt` runs nothing, and only reports the known rejection. It reports no error if the log itself records the
-    // rejection (`isLogged`): all members then see the same outcome whatever their code, so they need no vote.
+    // `attempt` runs nothing, and only reports the known rejection.
+    //
+    // A rejection that the log itself records (`isLogged`) is not reported. All members see the same outcome for it,
+    // whatever their code, so they need no vote.
     const needsVotes = outcome.type === 'thrown' && outcome.isLogged !== true
     const attempt = (): Thrown | undefined => (needsVotes ? outcome : undefined)
 
@@ -141,9 +148,13 @@ export class CommandRunner {
     return thrown ?? outcome
   }
 
-  /** Prepares a command or a migration that runs at this version. `time` is its proposer's clock. */
+  /**
+   * Prepares a command or a migration that runs at this version. `time` is its proposer's clock. The `Transaction`
+   * supplies the context that the user's code gets, and collects the effects, timers and events that the code requests.
+   */
   beginTransaction({ index }: Entry, version: number, time: number | undefined, isStrict = true): Transaction {
-    // The time never goes backward, and a command without a time keeps the current one.
+    // The time never goes backward, and a command without a time keeps the current one. `clockMax` is the latest time
+    // that a `Date` can represent.
     const now = Math.max(this.state.clock, Math.min(time ?? 0, clockMax))
     return new Transaction(this.state, index, version, now, isStrict)
   }

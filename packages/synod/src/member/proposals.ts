@@ -149,6 +149,7 @@ export class Proposals<Context> implements RequestTracker {
     this.pipeline = new Pipeline(core, () => this.outstanding)
     this.admission = new Admission(core)
     this.forwardedCommands = new ForwardedCommands(core, this.admission)
+    // The pipeline tells the queue to end a command early if it would take too long on the links.
     this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
   }
 
@@ -253,7 +254,10 @@ export class Proposals<Context> implements RequestTracker {
     return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
   }
 
-  /** The latency that the round trips and this member's own disk explain. */
+  /**
+   * The latency that this member's own disk and the links explain. `roundTripsVia` adds two round trips: the one to the
+   * receiver, and the one to the farthest voter.
+   */
   private unavoidableLatency(receiver: NodeId): Milliseconds {
     const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
     return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
@@ -388,7 +392,10 @@ export class Proposals<Context> implements RequestTracker {
     }
   }
 
-  /** A leader refuses commands while it hands over. The pause after such a refusal ends when its successor is known. */
+  /**
+   * A leader refuses commands while it hands over. With the option `fastFailover`, which is on by default, the pause
+   * after such a refusal ends as soon as the successor is known.
+   */
   leaderChanged(): void {
     if (this.core.options.fastFailover === true) this.pausedUntil = 0
   }
@@ -442,7 +449,7 @@ export class Proposals<Context> implements RequestTracker {
     timings.bytes = operationBytesOf(draft)
   }
 
-  /** Called when the state machine has applied a command of any member. The flow control learns from the timings. */
+  /** Called when the state machine has applied a command of any member, which took `duration`. Updates flow control. */
   applied(commandBytes: number, duration: Milliseconds): void {
     const { ports, status, applyTime } = this.core
     const pending = this.applying
@@ -453,8 +460,9 @@ export class Proposals<Context> implements RequestTracker {
     // includes an election, and says nothing about the load.
     if (pending === undefined || pending.term !== status.term) return
 
-    // Two parts learn from this command's latency. Under overload, `shedding` uses it to predict which queued
-    // operations would be answered too late. The window grows or shrinks in `landed`.
+    // Two parts learn from this command's latency:
+    // - `shedding`, which under overload drops the queued operations that would be answered too late.
+    // - The window, which grows or shrinks when it is told that the command's flight has ended (`landed`).
     const now = ports.clock.now()
     const { shedding } = this.queue
     const unavoidable = this.unavoidableLatency(pending.receiver)
@@ -497,8 +505,11 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Called by the retry timer. Resends commands that the links may have dropped, and fails the operations whose
-   * deadline is at or before the time `expired`. Returns true if any operations or commands are left.
+   * Called by the retry timer. Resends commands that the links may have dropped, and fails the operations that have
+   * timed out. Returns true if any operations or commands are left.
+   *
+   * A command has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
+   * all timeouts while the disks are slow.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status

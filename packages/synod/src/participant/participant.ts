@@ -36,15 +36,8 @@ const fullDiskRetryAfter = 1000
  *
  * Events from the clock, the disk and the network (the `ports`) arrive through the methods of `Host`, and become calls
  * into the protocol. The protocol acts through `effects`, which appends its records to the journal, and holds back each
- * message until the records that were persisted before it are durable.
- *
- * Among the `parts`, `admission` decides when this participant may start and which peers may connect, and `observer` is
- * told what happens. Only the simulator sets `alive`, which is false after a power loss, and `goOn`, which throws if a
- * loop never ends.
- *
- * The journal is a series of files, called segments. It begins each segment, and each run of the process, with a
- * _checkpoint_: a record in which a `Member` sums up its state. A participant has nothing to put there, so its
- * checkpoints are `undefined`. The journal is never shortened, because there are no snapshots.
+ * message until the records that were persisted before it are durable. The journal is never shortened, because there
+ * are no snapshots.
  */
 export class Participant<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements Host {
   /** Only for the simulator, which expects every node that it runs to name its cluster. */
@@ -56,6 +49,10 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** The participant reads its disk while `opening`, and waits to be admitted while `joining`. */
   phase: 'opening' | 'joining' | 'running' | 'halted' = 'opening'
   readonly protocol: P
+  /**
+   * Among these, `admission` decides when this participant may start and which peers may connect, and `observer` is
+   * told what happens.
+   */
   private readonly parts: ParticipantParts<P, Message, Durable>
   private readonly effects: Effects<Message, Durable>
   private readonly timers: Timers
@@ -63,7 +60,10 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly links: MessageLinks<Message, Durable>
   /** Messages that have arrived before the protocol has started. */
   private readonly earlyArrivals = new EarlyArrivals<Message>()
-  /** The switches to another chain that the protocol has reported during the current call into it. */
+  /**
+   * The switches to another chain that a blockchain has reported during the current call into it. Each keeps the
+   * entries up to the index `kept`, and continues with `commands`.
+   */
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
   private isDiskFull = false
   /** The rest of `open`, which waits for the journal's first sync. */
@@ -83,7 +83,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       withOptionalRecords(codec),
       { segmentBytes, checksum: ports.checksum, random: () => ports.random() },
       {
-        // The contents of a checkpoint, and the index of the last log entry. A participant has neither.
+        // The journal is a series of files, called segments. It begins each segment, and each run of the process, with
+        // a _checkpoint_: a record in which a `Member` sums up its state. A participant has nothing to put there.
         checkpoint: () => ({ record: undefined, index: 0 }),
         durable: (count) => this.onSynced(count),
         failed: (error) => this.halt(diskHalt(error)),
@@ -230,6 +231,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
     const now = this.ports.clock.now()
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
+      // In a simulation, `goOn` throws if a loop never ends.
       this.parts.goOn?.()
       if (timer === fullDiskTimer) this.retryFullDisk()
       else if (timer === earlySendsTimer) this.links.retryEarlySends()
@@ -306,6 +308,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Called after each sync of the journal. `count` is how many records since this start are now durable. */
   private onSynced(count: number): void {
+    // In a simulation, `alive` is false after a power loss.
     if (this.parts.alive?.() === false) return
 
     const { afterFirstSync } = this

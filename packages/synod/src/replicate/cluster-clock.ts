@@ -15,6 +15,7 @@ interface ClockParts {
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
   /** `clock` is the cluster's time, as the replicated state has it. */
   readonly machine: { readonly clock: number }
+  /** Events that the member's parts share. `noteDecided` reports each note in the log. */
   readonly signals: Signals
   readonly log: Logger
 }
@@ -36,7 +37,7 @@ interface CheckResult {
 /**
  * Provides the time for this member's commands. The cluster's time never goes back, so a single command from a clock
  * that is far ahead would do lasting harm. A member therefore proposes only a time that a majority of the voters has
- * reached.
+ * reached. If the clocks of three voters show 12:09, 12:05 and 12:00, the latest such time is 12:05.
  *
  * To learn that time, it runs a _check_: before its first command, when the last result has expired, and after its own
  * clock jumps. It puts a `clock` note (a message to the other members) into the log, and each voter responds with a
@@ -72,6 +73,7 @@ export class ClusterClock {
     const now = host.now()
     const ownOffset = wall - now
 
+    // A change of up to `toleranceMs`, one second, does not count as a jump.
     const hasJumped = Math.abs(ownOffset - this.lastResult.ownOffset) > toleranceMs
     if (now >= this.lastResult.expiresAt || hasJumped) {
       const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
@@ -106,6 +108,7 @@ export class ClusterClock {
     // A note without a time asks the voters for theirs.
     await this.parts.member.submit({ type: 'clock', id: check.id, time: undefined })
 
+    // The time limit for the responses, `check.waitUntil`, counts from now.
     check.startWaiting()
     this.alarm.soon()
   }
@@ -168,7 +171,8 @@ export class ClusterClock {
         aheadMs: -correction,
       })
 
-    // How far the cluster's time is ahead of the chosen clock, which now shows `chosenOffset + host.now()`.
+    // How far the cluster's time is ahead of the chosen clock, which now shows `chosenOffset + host.now()`. A lead of
+    // up to `lagMaxMs`, ten seconds, is not reported.
     const aheadMs = Math.round(machine.clock - chosenOffset - host.now())
     if (aheadMs > lagMaxMs)
       log.warn(

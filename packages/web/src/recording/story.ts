@@ -6,9 +6,10 @@ import { marked, phrase, sentence, type Phrase } from './phrase.ts'
 import { timeOf } from './sorted.ts'
 
 // The story is the list of events that the playground shows under "What happened". This file writes the events that are
-// the same for all protocols: violated invariants, and the faults and admin operations (`errands`) in a run's script
-// (its plan). The simulator ends all faults at the `healingTime`, which is normally when the plan's duration is over.
-// The story does not mention those endings.
+// the same for all protocols: violated invariants, faults and admin operations. It takes the last two from the run's
+// script, its `plan`, which calls an admin operation an `errand`.
+//
+// The simulator ends all remaining faults at the `healingTime`. The story does not mention those endings.
 //
 // An event has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag `phrase`,
 // which shows an array, such as `${[node]}`, as a list of highlighted member names.
@@ -18,10 +19,9 @@ export type TimedEvent = Event & { readonly at: number }
 
 /** Describes a plan's faults as events, in order of time. `quorumSize` is undefined if the protocol has no quorums. */
 export function faultStory(plan: Plan, quorumSize: number | undefined): readonly TimedEvent[] {
-  // Partitions may overlap, so `partitionStory` describes all of them at once, at the place of the last one.
-  //
-  // That place matters only for events at the same time, which the sort leaves in the order of the plan. The student's
-  // latest action is the plan's last fault, so its event comes last, and the page shows it as the headline.
+  // Partitions may overlap, so `partitionStory` describes all of them at once. Its events are inserted at the last
+  // partition, because events at the same time keep the plan's order. If the student has just added that partition to
+  // the plan, its event thus comes last, and the page shows it as the headline.
   const lastPartition = plan.faults.findLast(({ type }) => type === 'partition')
   const events = plan.faults.flatMap((fault) => {
     if (fault.type !== 'partition') return faultEvents(fault, plan)
@@ -49,7 +49,9 @@ function repairEvent(at: number): TimedEvent {
 
 /** Describes the network while some of its links are cut. The wording depends on the number of sides. */
 function cutEvent({ at, links }: Cuts, plan: Plan, quorumSize: number | undefined): TimedEvent {
+  // `tone` chooses the event's color, and a key event gets a mark on the time slider.
   const style = { tone: 'broken', isKeyEvent: true } as const
+  // A side is a group of members that can reach each other, directly or through other members.
   const [smallestSide = [], ...otherSides] = sides(machinesAt(plan, at), links)
 
   // All members still reach each other, but some only indirectly.

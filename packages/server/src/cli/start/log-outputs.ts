@@ -64,6 +64,7 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
   const reportDropped = (where: string, dropped: number): void =>
     report(`dropped log lines, because ${where} was stalled or could not be written`, { dropped })
 
+  // First the fallback to standard error. It uses `output`, which is created below, but is not called before that.
   const stderrQueue = new LogQueue(standardOutput(stderr), (dropped) => reportDropped('stderr', dropped))
   const copyToStderr = (line: string): void => {
     // An empty text is no log line: `LogQueue.flush` writes one to find out when the lines before it are written.
@@ -74,6 +75,7 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
     for (const bytes of lines) copyToStderr(Buffer.from(bytes).toString())
   }
 
+  // Then the destination itself. A `LazySink` does not touch its path until the first write.
   const descriptor = descriptors.get(name)
   const isFile = descriptor === undefined
   const output: Output = isFile ? new Output(new LazySink(name), copyUnwritten) : standardOutput(descriptor)
@@ -86,8 +88,9 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
       queue.write(line)
       const failedAfterWrite = output.error !== undefined
 
-      // A line that cannot be written must be copied exactly once. If a file begins to fail during this very write,
-      // `copyUnwritten` has already copied the line. A standard stream has no such callback.
+      // A line that cannot be written must be copied exactly once:
+      // - For a file, copy it only if the file was already failing. If the failure is new, `copyUnwritten` copies it.
+      // - A standard stream has no such callback, so copy it if the stream is failing now.
       const needsCopy = isFile ? failedBeforeWrite : failedAfterWrite
       const isStderrItself = output === stderrQueue.output
       if (needsCopy && !isStderrItself) copyToStderr(line)

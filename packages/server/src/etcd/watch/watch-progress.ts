@@ -3,6 +3,7 @@ import type { WatchAnswer } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import { noId, type ClientWatch } from './client-watch.ts'
 
+/** The parts of the server that are used here: its settings, and the watches of all streams. */
 type Parts = Needs<'config' | 'watches'>
 
 /** The stream whose progress is reported. */
@@ -47,6 +48,7 @@ export class WatchProgress {
 
     for (const clientWatch of this.clientWatches.values()) if (!this.isCurrent(clientWatch)) return
     this.isRequested = false
+    // `noId` marks the response as one for the whole stream.
     this.stream.answer({ watchId: noId })
   }
 
@@ -65,6 +67,7 @@ export class WatchProgress {
 
   private notify(): void {
     for (const clientWatch of this.clientWatches.values()) {
+      // `progressNotify` is the option with which the client has asked for notifications.
       if (!clientWatch.progressNotify) continue
 
       const isDue = !clientWatch.hadEvents && !this.stream.isCongested
@@ -75,6 +78,7 @@ export class WatchProgress {
 
   /** Whether the watch has been sent all its events up to the store's newest revision. */
   private isCurrent({ storeWatch }: ClientWatch): boolean {
+    // The store feeds each client's watch through a watch of its own, and knows how far that has got.
     const storeWatches = this.etcd.watches.watches
     return storeWatch !== undefined && storeWatches.isCurrent(storeWatch)
   }

@@ -26,24 +26,16 @@ import type { Model } from '../model.ts'
 //   state so far. A _token_ stands for a result that it could have returned, such as the read's 0 and 1 above.
 // - An _unknown call_ will never get a response. Once it has taken effect, it is listed in `placedUnknown`.
 //
-// Calls that touch at one instant count as concurrent, unless they are from the same client. If a client's call A
-// responds at the instant at which it invokes B, then A is B's _predecessor_, and B is A's _successor_. B is _ready_ to
-// be placed only once A has taken effect.
-//
-// One configuration _subsumes_ another if it explains every future that the other explains. An `Antichain` is a set of
-// configurations that drops the subsumed ones.
-//
 // The _model_ specifies the system, such as the register above. Configurations refer to its states and results by IDs,
-// which `InternedModel` assigns. If a model can compute a call's only possible result, the token is that result's ID.
-// Otherwise it is the ID of the state before the call, against which `model.fits` checks the response later. In a
-// nondeterministic model, a call can lead to several states, so a placed call also remembers its `stateAfter`.
+// which `InternedModel` assigns.
 
 /** At most this many states and results are stored for each configuration that the limit allows. */
 const valuesPerConfiguration = 16
 
 /**
  * Lowe's just-in-time linearization (2017, §5). There is one method for each kind of event, which takes the
- * configurations before the event and returns those after it.
+ * configurations before the event (`from`) and returns those after it. Both have a list of `all` configurations, and
+ * the `open` calls by ID.
  *
  * Calls are placed as late as possible: only a response causes its own call to be placed, after each possible sequence
  * of other open calls. A call that changes nothing, such as a read, does not multiply those sequences, because it stays
@@ -65,7 +57,13 @@ export class JustInTime<Operation, Result> {
     return { open: new Map(), all: [configuration] }
   }
 
-  /** Adds a call, which is idle in every configuration. */
+  /**
+   * Adds a call, which is idle in every configuration.
+   *
+   * Calls that touch at one instant count as concurrent, unless they are from the same client. If a client's call A
+   * responds at the instant at which it invokes B, then A is B's `predecessor`, and B is A's _successor_. B is _ready_
+   * to be placed only once A has taken effect.
+   */
   invoked(
     from: Configurations<Operation>,
     id: number,
@@ -84,13 +82,17 @@ export class JustInTime<Operation, Result> {
 
   /**
    * Notes that this call has become the `predecessor` of another. It can then no longer stay idle, because the other
-   * call must know whether it has taken effect. Each configuration in which it is idle is split: into one in which it
-   * has not taken effect yet, and one for each result that it has collected, in which it is placed with that result.
+   * call must know whether it has taken effect.
+   *
+   * So each configuration in which it is idle is split. An idle read that could have returned 0 or 1 gives three: one
+   * in which it has not taken effect yet, one in which it is placed with the result 0, and one with the result 1.
    */
   gainedSuccessor(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const call = present(from.open.get(id), 'a response must have an invocation')
     const open = new Map(from.open).set(id, { ...call, hasSuccessor: true })
 
+    // An `Antichain` is a set that drops a configuration if another one _subsumes_ it, which means that the other
+    // explains every future that it explains.
     const found = new Antichain(this.limit)
     for (const configuration of from.all) {
       const entry = configuration.idle.find((idle) => idle.id === id)
@@ -102,7 +104,8 @@ export class JustInTime<Operation, Result> {
       const cleared = configuration.idle.map((idle) => (idle === entry ? { id, tokens: [] } : idle))
       found.add({ ...configuration, idle: cleared })
       for (const token of entry.tokens) {
-        // An idle call changes nothing. So if the model needs a `stateAfter`, it is the state before: the token.
+        // Only a nondeterministic model needs the `stateAfter` a call. In such a model, a token is the ID of the state
+        // before the call. An idle call changes nothing, so the two states are the same.
         const placed = withPlaced(configuration, { id, token, stateAfter: this.model.stateToRemember(token) })
         found.add(this.recordIdleResults(placed, open))
       }
@@ -123,7 +126,8 @@ export class JustInTime<Operation, Result> {
       found.add(this.recordIdleResults(without(configuration, id), open))
     }
 
-    // Where the call is already placed, its result must match the response.
+    // Where the call is already placed, its result must match the response. `fits` checks that from the token, which is
+    // the ID of the result if the model could compute it, and otherwise the ID of the state before the call.
     const toExplore: Configuration[] = []
     for (const configuration of from.all) {
       const entry = configuration.placed.find((placed) => placed.id === id)

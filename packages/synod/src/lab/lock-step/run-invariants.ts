@@ -13,7 +13,7 @@ import { senderDecidesItsInput } from './sender-validity.ts'
  * The others apply only to correct nodes, and only while the faults are tolerated.
  */
 export function runInvariants<State, Message>(
-  { properties }: LockStepDescription<State, Message>,
+  { properties: algorithmProperties }: LockStepDescription<State, Message>,
   { sender, liars, faults: f }: LockStepSettings,
   interruptions: Interruptions,
 ): readonly Invariant<SimulatedLockStep<State, Message>>[] {
@@ -21,9 +21,9 @@ export function runInvariants<State, Message>(
 
   const isCorrect = (id: NodeId): boolean => !liars.includes(id) && !interruptions.nodes.has(id)
 
-  // If interruptions bring the number of faulty nodes above f, the guarantees are void and are not checked. A run
-  // without interruptions is always checked, even with more than f liars: a scenario sets that up on purpose, to show
-  // the damage.
+  // The guarantees are checked in two cases:
+  // - No node was interrupted. This includes runs with more than f liars, which a scenario sets up to show the damage.
+  // - The liars and the interrupted nodes together are at most f.
   const isTolerated = (): boolean =>
     interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= f
 
@@ -45,10 +45,11 @@ export function runInvariants<State, Message>(
   })
 
   // Interactive consistency means that all correct nodes decide the same value, which is the sender's if it is correct.
-  const finalProperties = [...interactiveConsistency(sender), ...properties]
+  const finalProperties = [...interactiveConsistency(sender), ...algorithmProperties]
   // The algorithm takes this many rounds to tolerate f faults, so the final properties must hold after them.
   const rounds = f + 1
   const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, rounds, isCorrect)
-  const conditional = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]
-  return [...conditional.map(whileTolerated), integrity]
+  // `agreement` is the simulator's general invariant that no two nodes decide differently.
+  const needingTolerance = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]
+  return [...needingTolerance.map(whileTolerated), integrity]
 }

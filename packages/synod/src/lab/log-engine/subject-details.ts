@@ -3,23 +3,27 @@ import { defaultMemberOptions } from '../../member/index.ts'
 import type { SubjectDetails } from '../protocol-entry.ts'
 
 /**
- * Returns what the command line needs to know about a simulated log engine:
+ * Returns what the command line needs to know about a simulated log engine, such as Raft:
  *
- * - `settings` has a sample of every setting. A user's plan is validated against the samples' names, types and signs.
- *   The caller supplies the samples of the engine's own settings.
+ * - `settings` has a sample of every setting that a user may give a run. The user's settings are validated against the
+ *   samples' names, types and signs. The samples are not defaults, so their exact values do not matter.
  * - `describe` turns a client's operation into text.
+ *
+ * `engineSettings` has the samples for the engine's own settings. This function adds those that all engines share.
  */
 export function logEngineDetails(engineSettings: object): SubjectDetails {
   return {
     settings: {
       ...engineSettings,
-      // The defaults leave out the optional settings, so each of those needs a sample here.
+      // The options of each member. `defaultMemberOptions` serves as the sample, plus two options that it leaves out.
       member: {
         ...defaultMemberOptions,
         acknowledgesFirst: true,
         snapshots: { ...defaultMemberOptions.snapshots, replayTime: 5000 },
       },
+      // Whether the initial membership includes the IDs of the members' disks.
       disksNamed: true,
+      // Whether the run has clients that watch keys and compete for a lock.
       watchesAndLocks: true,
     },
     describe: (operation) => {

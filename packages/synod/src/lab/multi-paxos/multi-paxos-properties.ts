@@ -14,6 +14,10 @@ import { anyNode, betweenTwo, inOneSituation } from '../model-checking/propertie
 // one global state or one step of one server. A property of the kind `always` must hold in every state. One of the kind
 // `sometimes` must hold in at least one, which shows that the bounds are wide enough to be interesting.
 
+/**
+ * One global state: all servers, and a `history` of what their own states may have forgotten. The history has the
+ * leader of each round (`leaders`), the value of each decided slot (`decided`), and any violation so far.
+ */
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 
 /** The only invariant that compares the states of one server before and after an event. */
@@ -42,6 +46,7 @@ export function multiPaxosProperties(alpha: number): SystemProperty<MultiPaxosSt
     // The history of a state notes violations as they happen, and `violationOf` reads those of one kind.
     { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
     { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
+    // `inOneSituation` turns an invariant into an `always` property.
     ...invariants(alpha)
       .filter(({ name }) => name !== stepInvariantName)
       .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant))
@@ -53,6 +58,7 @@ export function multiPaxosProperties(alpha: number): SystemProperty<MultiPaxosSt
     {
       kind: 'sometimes',
       name: 'a later slot is accepted first',
+      // A slot in which the server has accepted nothing is undefined. That is a _hole_ in its log.
       seen: anyNode(({ log }) => log.includes(undefined)),
     },
     { kind: 'sometimes', name: 'what an older ballot proposed is proposed again', seen: anyNode(proposesAgain) },
@@ -91,8 +97,9 @@ function twoLeaders({ history: { leaders } }: MultiPaxosSituation): boolean {
 }
 
 /**
- * Whether a leader proposes a value of an older ballot again. A value's `term` is the round in which it was first
- * proposed, or 0 for a no-op that fills a hole.
+ * Whether a leader proposes a value of an older ballot again. Ballots are numbered by their `round`, and a leader's own
+ * ballot is `promised`. A value's `term` is the round in which it was first proposed, or 0 for a no-op that fills a
+ * hole.
  */
 function proposesAgain({ role, promised, log }: MultiPaxosState): boolean {
   const isOlder = (term: number): boolean => term > 0 && term < promised.round

@@ -18,9 +18,6 @@ import { checkStoredHandover } from './stored-handover.ts'
 //
 // `newestOf` returns the state of the replica that has got furthest. In that state, `replicas` lists the current
 // voters, and `configuration` counts the changes of voters.
-//
-// The base class provides `quorumCheck`, which checks that no change leaves the cluster without a working quorum. It
-// exists only in runs whose members share their health.
 
 /** How long the administrator waits for the members' responses. `pace` is the run's time scale, of one second. */
 const administratorTimeout = 10 * pace
@@ -29,11 +26,13 @@ const administratorTimeout = 10 * pace
 export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   /** For each honest member, the object through which the checks read its state. */
   private readonly observers: ReadonlyMap<NodeId, ObservedPbft>
+  /** The Byzantine members. */
   private readonly faulty: readonly NodeId[]
   /** The members whose removal was requested. Consent can take effect at any later time. */
   private readonly leaving = new Set<NodeId>()
   private readonly context: RunContext<StoreMember<Message, Durable>>
 
+  /** All arguments but `observers` are those of the base class. */
   constructor(
     tested: TestedEngine<Message, Durable, ObservedPbft>,
     plan: Plan,
@@ -49,7 +48,11 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   }
 
   /**
-   * Asks the members for their consent. The response `ok` means that all have responded, not that the change is made.
+   * Called by the simulator for each admin operation. Asks the voters for their consent, and reports through `answer`:
+   *
+   * - `rejected` if the administrator declines to ask, because a removal would be unsafe.
+   * - `ok` once each member that was asked has responded or is down. The change need not be made by then.
+   * - `unknown` after a timeout. This call also follows an `ok`, but the simulator counts only the first.
    */
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     // The node that the simulator has chosen is ignored, because the administrator asks the voters.
@@ -65,7 +68,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       this.leaving.add(change.id)
     }
 
-    // The check is told of the request, but never of a response, because the change can still take effect afterwards.
+    // The base class's `quorumCheck` checks that no change leaves the cluster without a working quorum. It exists only
+    // if the members share their health. It is never told of a response, because the change can still happen later.
     this.quorumCheck?.requested([change])
 
     // Some requests go only to the first voter and to the faulty ones, which consent to everything.
@@ -77,8 +81,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       if (unanswered === 0) answer('ok')
     }
 
-    // If some member never responds, the administrator times out. The members are asked one millisecond apart.
     world.schedule.after(administratorTimeout, () => answer('unknown'))
+    // The members are asked one millisecond apart.
     for (const [i, id] of asked.entries())
       world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
   }
@@ -97,6 +101,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       return
     }
 
+    // `world.act` runs the call as an event on that member's simulated machine.
     const send = (request: MembershipChange, onOutcome: ChangeAnswer): void =>
       world.act(id, () => world.node(id).member?.change([request], onOutcome))
 
@@ -148,6 +153,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     // The current voters, and the sets that can replace them without any further consent. Each must keep a quorum.
     const voterSets = possibleVoterSets(newest)
     const members = membersOf(newest.membership)
+    // `takesPart` leaves out the members that are down, or have lost data and not recovered it yet.
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
     const honestRunning = running.filter((id) => !this.faulty.includes(id))
 

@@ -37,7 +37,7 @@ export const casperLinks: readonly Link[] = [
   { source: genesis, target: b2 },
 ]
 
-/** The same votes, in the form that the slashing conditions use. */
+/** The same votes as the slashing conditions see them: the two epochs, and the name (`root`) of the target's block. */
 const spans: readonly Span[] = casperLinks.map(({ source, target }) => ({
   source: source.epoch,
   target: target.epoch,
@@ -55,6 +55,7 @@ function hasVotedFor(votes: number, linkIndex: number): boolean {
 
 /** Returns the branches with a final checkpoint. `support[i]` is the number of votes for `casperLinks[i]`. */
 export function finalBranches(support: readonly number[], validators: number): readonly string[] {
+  // Each validator has a stake of 1, so `validators`, their number, is also the total stake.
   const links = casperLinks.map((link, i) => ({ ...link, stake: support[i] ?? 0 }))
   const { finalized } = finalityOf(genesis, links, validators, isAncestor)
   const afterGenesis = finalized.filter(({ epoch }) => epoch > 0)
@@ -80,11 +81,13 @@ export function casperModel(validators: number, liars: number): Model<Validator,
 
   return {
     initial: [{ processes, shared: null, messages: [] }],
+    // `take` declares each vote that is possible in this state. `process: [i, next]` gives validator i its next state.
     actions(state, take) {
       for (const [i, { lies, votes }] of state.processes.entries()) {
         const cast = spans.filter((_, linkIndex) => hasVotedFor(votes, linkIndex))
         for (const [linkIndex, span] of spans.entries()) {
           if (hasVotedFor(votes, linkIndex)) continue
+          // `judgeVote` is the check with which a real validator avoids being slashed.
           const isAllowed = lies || judgeVote(span, cast) === 'ok'
           if (!isAllowed) continue
 
@@ -94,6 +97,8 @@ export function casperModel(validators: number, liars: number): Model<Validator,
         }
       }
     },
+    // An `always` property must hold in every state, and `broken` describes a violation. A `sometimes` property must be
+    // `seen` in at least one state.
     properties: [
       {
         kind: 'always',
@@ -127,6 +132,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
 export const explorableCasper: Explorable = describeModel({
   name: 'casper',
   description: 'Casper FFG finality: two branches of two epochs, and votes in any order',
+  // The numbers are the default, the minimum and the maximum.
   bounds: {
     participants: integer('Number of validators, all with equal stake', 4, 1, 5),
     liars: integer('Number of Byzantine validators; a third or more can finalize both branches', 1, 0, 5),

@@ -34,6 +34,8 @@ interface Progress {
  *
  * The outcomes are kept in `system.signers`, a table with one record for each signing client. Ordinary clients have a
  * separate table, so nobody can write to a signing client's record without its private key.
+ *
+ * A batch has a `head`, which identifies it and has the client's public key as `signer`, and its encoded `commands`.
  */
 export class SignedBatches {
   private readonly host: BatchHost
@@ -87,12 +89,12 @@ export class SignedBatches {
    */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
-    // The table's `length` is the size of the outcomes that it stores, and not the number of its records.
+    // `length` is the total size of the table's outcomes, and `clientsLength` is the limit on that size.
     const hasSpace = signers.length < options.limits.clientsLength
     const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
-    // The table's `once` calls `apply` for a new call and stores the result, or passes an outcome that it already knows
-    // to `conclude`. The commands have run by now, so neither callback has any work to do.
+    // `once` is made to run a call at most once: it stores what `apply` returns, or passes a retry's stored outcome to
+    // `conclude`. This batch is new and its commands have already run, so `once` serves only to store the outcome.
     signers.once(asClientCall(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
   }
 
@@ -113,8 +115,10 @@ export class SignedBatches {
 }
 
 /**
- * The table treats a whole batch as one call, of a client that is named by both its key and its ID. `sequence` numbers
- * the client's batches, and `lowest` is the number of the oldest one for which the client still waits.
+ * The table treats a whole batch as one call, of a client that is named by both its key and its ID.
+ *
+ * - `sequence` numbers the client's batches, and `lowest` is the oldest one for which the client still waits.
+ * - `since` dates the batch, so that the table can refuse it if it may have been in a record that was evicted.
  */
 function asClientCall({ signer, id, sequence, lowest, since }: BatchHead): ClientCall {
   return { id: `${signer} ${id}`, sequence, lowest, since }

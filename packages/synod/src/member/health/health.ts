@@ -69,7 +69,10 @@ export class Health {
   private readonly lastAnsweredSurvey = new Map<NodeId, number>()
   /** The members that have sent a survey, and whose response is waiting for this member's disk. */
   private readonly waitingForSync = new Set<NodeId>()
-  /** The highest index that was known to be committed at the last check. A peer's lag is measured against it. */
+  /**
+   * The highest index that was known to be committed at the last check. A peer's lag is measured against this, and not
+   * against the current index, so that its report's time in transit does not look like lag.
+   */
   private committedAtCheck: Index = 0
   private lastAnnouncedCondition: ReportedCondition = 'healthy'
   private lastLoggedProblem: string | undefined
@@ -151,7 +154,8 @@ export class Health {
     const { status } = this.core
     const spareHealthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
     const spareVoting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
-    // Only healthy voters can make the result positive, and only a lack of working votes can make it negative.
+    // Only healthy voters can make the result positive, and only a lack of working votes can make it negative. In the
+    // table's third row, `spareHealthy` is -1 and `spareVoting` is 2, which gives 0.
     const tolerance = Math.max(spareHealthy, Math.min(0, spareVoting))
 
     // Voters that are cut off from the leader look healthy to each other, although none of them receives its entries.
@@ -222,8 +226,9 @@ export class Health {
     this.revision++
     this.own.check()
 
-    // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came. Without
-    // health reports, the probe is skipped while the disk is full: the condition is `disk-full` whatever the result.
+    // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came.
+    //
+    // Without health reports, a member with a full disk skips this probe: its condition is `disk-full` in any case.
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
@@ -340,6 +345,7 @@ export class Health {
     // Leader priorities are not used in a Byzantine cluster, where a member could claim any priority.
     if (this.core.engine.faultModel.isByzantine) return
 
+    // Keep what the peer says about itself as a possible leader.
     const candidate = this.candidates.of(from)
     candidate.candidacy = report.candidacy
     // A peer's priority counts only after a _probation_: a number of checks in a row at which it was healthy.
@@ -362,6 +368,7 @@ export class Health {
   /** Sends this member's report. `survey` is the ID of the query that it answers, or undefined if nobody has asked. */
   private sendReport(to: NodeId, survey: number | undefined): void {
     const { state, options } = this.core
+    // From the peers that this member does not hear, the receiver can tell which links are cut.
     const silent = this.others.filter((id) => this.peers.isSilent(id))
     const sizeBytes = this.core.hooks.sizeBytes?.()
     const candidacy = this.parts.candidacy()

@@ -25,18 +25,12 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 //     prepared     it has quorum − 1 matching prepares           sends its commit
 //     committed    it has a quorum of commits (at any time)      executes the request in its turn
 //
-// Terms:
-// - A "sequence number" is a position in the common order. A "request number", `command.sequence`, is unrelated: it
-//   counts the requests of one member, which is called their "origin".
-// - Each member's oldest unexecuted request is in `state.waiting`. A member may "pipeline", that is, send further
-//   requests without waiting for that one. Those are in `state.queues`.
-// - The "null request" is a no-op that only fills a sequence number.
-// - `state.changing` is set during a view change, and `state.repair` while the replica recovers from a loss of data.
+// A "sequence number" is a position in the common order. A "request number", `command.sequence`, is unrelated: it
+// counts the requests of one member, which is called their "origin".
 //
 // `record` changes the persistent state and writes the change to disk. Messages that are sent afterwards wait for that
-// write, unless they are sent "ahead". `recordLater` puts the write off until the next `record`.
-//
-// A replica also sends its votes to itself. When such a vote comes back, the records that it waited for are durable.
+// write, unless they are sent "ahead". A replica also sends its votes to itself. When such a vote comes back, the
+// records that it waited for are durable.
 
 /**
  * Whether the sequence number is in the window, the limited range after the latest stable checkpoint. Nothing outside
@@ -51,9 +45,15 @@ export function isInWindow({ state, options }: PbftContext, sequence: Sequence):
 
 // Phase 1: the primary sends pre-prepares
 
-/** On the primary, assigns sequence numbers to waiting requests, and then to those that are queued behind them. */
+/**
+ * On the primary, assigns sequence numbers to the members' requests.
+ *
+ * Each member's oldest unexecuted request is in `state.waiting`. A member may "pipeline", that is, send further
+ * requests without waiting for that one. Those are in `state.queues`.
+ */
 export function orderRequests(pbft: PbftContext): void {
   const { state } = pbft
+  // `changing` is set during a view change, and `repair` while the replica recovers from a loss of data.
   if (state.changing !== undefined || !isPrimary(pbft) || state.repair !== undefined) return
 
   // Each member's oldest request comes first. It is skipped while a request of that member is still being decided.
@@ -66,7 +66,7 @@ export function orderRequests(pbft: PbftContext): void {
   for (const origin in state.queues) orderQueue(pbft, origin)
 
   // A membership change takes effect at a checkpoint, so the sequence numbers up to that one (`state.filled`) must be
-  // used up. If there are not enough requests, null requests take the remaining numbers.
+  // used up. If there are not enough requests, no-ops take the remaining numbers. PBFT calls them "null requests".
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
     assignSequence(pbft, nullRequest, undefined)
 }
@@ -105,7 +105,8 @@ function assignSequence(pbft: PbftContext, digest: Digest, request: Request | un
   state.lastOrdered = sequence
   record(pbft, { type: 'prePrepared', prePrepare, request })
 
-  // Other members send their requests to all replicas themselves. Our own request travels with its pre-prepare.
+  // Other members send their requests to all replicas themselves. Our own request travels with its pre-prepare:
+  // `sendTogether` bundles its messages.
   const ownRequests: Request[] = []
   if (request?.command.origin === env.self) ownRequests.push(after === undefined ? request : { ...request, after })
   for (const id of state.replicas) {
@@ -199,6 +200,7 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const decidedDigest = entryAt(state, sequence)?.certificate.digest
   if (decidedDigest !== undefined && decidedDigest !== digest) return
 
+  // `recordLater` is like `record`, but puts the write off until the next `record`.
   const isStored = slot.requests[digest] !== undefined
   recordLater(pbft, { type: 'prePrepared', prePrepare, request: isStored ? undefined : request })
   if (primaryOf(state, view) !== env.self) sendPrepare(pbft, signedPhase(pbft, 'prepare', prePrepare))

@@ -26,7 +26,7 @@ export function bottlenecksAmong(bottlenecks: readonly Bottleneck[], nodes: read
 }
 
 interface BottleneckOptions {
-  /** Nodes that join later. They do not change the bottlenecks of the initial ones. */
+  /** Nodes that join later. Their bottlenecks are drawn last, so that those of the initial nodes stay the same. */
   readonly added?: readonly NodeId[]
   /** The longest times to generate. */
   readonly limits?: Partial<typeof defaultLimits>
@@ -43,10 +43,12 @@ export function drawBottlenecks(
   initial: readonly NodeId[],
   { added = [], limits }: BottleneckOptions = {},
 ): Bottleneck[] {
+  // `draws` has a separate random stream for each name.
   const stream = draws.for('swarm: bottlenecks')
   const longest = { ...defaultLimits, ...limits }
 
-  // First choose the limits of this run, as fractions of the longest times. A limit of 0 means no bottleneck.
+  // First choose the limits of this run. A limit of 0 means no bottleneck. With `defaultLimits`, `pick` chooses evenly
+  // among 0.2, 2 and 8 ms for applying, 0, 0, 5 and 30 ms for a sync, and 0, 0, 0, 10, 75 and 300 ms for a round trip.
   const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
   const applyMax = longest.apply / pick(stream, [400, 40, 10])
   const syncMax = pick(stream, [0, 0, longest.sync / 6, longest.sync])

@@ -44,7 +44,8 @@ export class StepGenerator {
 
   /** A random fault at this member, of any kind that destroys no durable data. */
   fault(target: Role): Action {
-    // In case the fault hits links: those of the target, sometimes except for its links with one follower.
+    // Some of the faults below hit the target's links: those to it (`in`), from it (`out`), or both. With `except`, its
+    // links with one follower are spared.
     const direction = pick<AimedLinks['direction']>(this.stream, ['both', 'in', 'out'])
     const exception = chance(this.stream, 0.3) ? { except: 'follower' as const } : undefined
     const links: AimedLinks = { group: [target], direction, ...exception }
@@ -52,6 +53,7 @@ export class StepGenerator {
     const generate = pick<() => Action>(this.stream, [
       () => this.restart(target, this.brief()),
       () => this.restart(target, this.briefOrLong()),
+      // These three pause the whole process, only its disk, or only its state machine.
       () => ({ type: 'stall', target, for: this.briefOrLong() }),
       () => ({ type: 'stalledDisk', target, for: this.briefOrLong() }),
       () => ({ type: 'stalledApply', target, for: this.briefOrLong() }),
@@ -72,7 +74,7 @@ export class StepGenerator {
     return { type: 'partition', ...links, resets: chance(this.stream, 0.7), for: this.long() }
   }
 
-  /** Delays the messages that are sent on these links within a `window` of time. */
+  /** Holds the messages that are sent on these links during the first `window` ms, and releases them after `for`. */
   hold(links: AimedLinks): Action {
     const period = this.long()
     // Holding all messages keeps their order, as TCP would.
@@ -88,7 +90,7 @@ export class StepGenerator {
     return { type: 'truncation', syncs: pick(this.stream, [1, 1, 2, 3, 8]), for: this.brief() }
   }
 
-  /** A short burst of client requests to one member. */
+  /** A short burst of client requests to one member: `count` of them, `every` milliseconds apart. */
   requests(target: Role): Action {
     const every = pick(this.stream, [this.time(0.001, 0.02), this.time(0.02, 0.2)])
     return { type: 'requests', target, count: within(this.stream, 3, 12), every }
@@ -97,6 +99,7 @@ export class StepGenerator {
   /** A step that usually causes an election. */
   election(): Step {
     const generate = pick<() => Action>(this.stream, [
+      // The leader hands its leadership to a follower.
       () => ({ type: 'transfer', target: 'follower' }),
       () => ({ type: 'crash', target: 'leader', for: this.briefOrLong() }),
       () => ({ type: 'partition', group: ['leader'], direction: 'both', resets: true, for: this.long() }),

@@ -14,6 +14,8 @@ import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind,
 
 // Encodes the fields of puts, deletions, ranges and transactions for the replicated log. A request has the same
 // encoding on its own and inside a transaction. This is Synod's format, not the protobuf that clients send.
+//
+// The `read…` functions throw `Malformed` for invalid input, such as an empty key.
 
 /**
  * The kind of each request, which is the number with which its encoding begins. The store's other operations have the
@@ -27,7 +29,10 @@ const rangeFlags = { serializable: 1, keysOnly: 2, countOnly: 4 } as const
 /** The byte that precedes a comparison's operand, and says which field of the key the operand is meant for. */
 const operandTags = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
 
-/** A comparison takes at least this many bytes. `Reader.count` uses it to reject an impossible count. */
+/**
+ * The size of the smallest comparison: one byte each for the result, the target and the operand's tag, two lengths of
+ * four bytes, and a key of one byte. `Reader.count` uses it to reject a count that cannot fit in the input.
+ */
 const compareBytesMin = 12
 
 export function writePut(out: Writer, put: PutRequest): void {

@@ -2,23 +2,28 @@ import type { NodeId } from '../../core/index.ts'
 import { isSame } from '../../machine/index.ts'
 import type { Replica } from '../../replicate/replica.ts'
 
-/** The checksum of one member's state. */
+/** The checksums of one member's state. `digest.commands` is the number of commands that have led to that state. */
 interface MemberDigest {
   readonly member: NodeId
   readonly digest: NonNullable<ReturnType<Replica['machine']['digests']['step']>>
 }
 
-/** Throws if two of these members have applied the same number of commands, but have different states. */
+/**
+ * Throws if two of these members have applied the same number of commands, but have different states. A member that has
+ * applied no command is skipped: it may have no state yet.
+ */
 export function throwIfStatesDiffer(replicas: readonly (readonly [NodeId, Replica])[]): void {
   const digests: MemberDigest[] = replicas
     .filter(([, { machine }]) => machine.state.commands > 0)
     .map(([member, replica]) => ({ member, digest: computeDigest(replica) }))
 
   for (const { member, digest } of digests) {
-    const other = digests.find((each) => each.digest.commands === digest.commands && !isSame(each.digest, digest))
-    if (other === undefined) continue
+    const differing = digests.find(
+      (other) => other.digest.commands === digest.commands && !isSame(other.digest, digest),
+    )
+    if (differing === undefined) continue
     throw new Error(
-      `${member} and ${other.member} have different states after command ${digest.commands}: check that ` +
+      `${member} and ${differing.member} have different states after command ${digest.commands}: check that ` +
         '`initial`, `apply` and the migrations depend only on their arguments',
     )
   }

@@ -20,6 +20,7 @@ const searchedBlocks = 20
 /** Writes a stake as `2.5B`, because even billions must fit in a table cell on a phone. */
 const compactFormat = new Intl.NumberFormat('en', { notation: 'compact' })
 
+/** `members` lists the validators whose stakes are shown. */
 export function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: readonly NodeId[]): StakeLook {
   // `applied` lists the IDs of the blocks in the validator's chain, and `tree` holds all blocks that it knows.
   const newestBlocks = state.applied.slice(-searchedBlocks).flatMap(({ id }) => state.tree.entries[id]?.block ?? [])
@@ -27,6 +28,7 @@ export function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: r
   // The tip is the last block of the chain. At first it is the genesis block, whose ID is `ledger.chain`.
   const tipId = newestBlocks.at(-1)?.id ?? state.ledger.chain
   const tip = present(state.tree.entries[tipId], 'the tip is in the tree')
+  // The part of the look that all blockchains share. The second argument is the status that is shown for the member.
   const look = lookAtChain(state, 'validator')
 
   return {
@@ -39,6 +41,7 @@ export function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: r
       title: 'Coins staked by',
       values: members.map((member) => compactFormat.format(tip.stakes[member] ?? 0)),
     },
+    // The page lists these when the student inspects the validator.
     fields: {
       height: look.height,
       // A final checkpoint is also justified.
@@ -66,8 +69,11 @@ function shareOf(validators: readonly NodeId[], { stakes }: Entry): string {
 }
 
 /**
- * Labels the block (`root`) of each checkpoint that is not final yet: with `justified` if it is, and otherwise with the
- * share of the stake whose votes for it are in the chain that ends at `tip`.
+ * Returns a label for each checkpoint that is not final yet. The label's key is the shortened ID (`keyOf`) of the
+ * checkpoint's block (`root`).
+ *
+ * Each checkpoint first gets a label such as `votes 40%`: the share of the stake whose votes for it are in the chain
+ * that ends at `tip`. The labels of the justified ones are then replaced.
  */
 function checkpointMarks(tip: Entry, finalEpoch: number): { [key: string]: string } {
   const marks: { [key: string]: string } = {}

@@ -1,11 +1,12 @@
 import type { Membership } from '../../../core/index.ts'
 
 /**
- * Every member of a simulated cluster makes the same membership change sooner or later. This class is told of each
- * member's changes, and picks out those that are new to the cluster as a whole.
+ * The simulator can inject a fault right after a membership change. But every member makes the same change sooner or
+ * later, so this class picks out the occasions that count:
  *
- * Normally only the first member to make a change counts. But an earlier membership can return, as when a voter is
- * demoted and promoted again. So a change at the leader always counts.
+ * - A member is the first in the cluster to have a membership.
+ * - The leader's membership changes. This also catches an earlier membership that returns, as when a voter is demoted
+ *   and promoted again.
  */
 export class DistinctChanges {
   /** Every membership that any member has had, as `rolesText` describes it. */
@@ -23,7 +24,10 @@ export class DistinctChanges {
   }
 }
 
-/** Describes who has which role. Memberships that differ only in the members' metadata get the same text. */
+/**
+ * Describes who has which role. `outgoing` lists the old voters while a change is in progress. Memberships that differ
+ * only in the members' metadata get the same text.
+ */
 function rolesText({ voters, outgoing, learners }: Membership): string {
   return [voters, outgoing, learners].join(' / ')
 }

@@ -23,8 +23,8 @@ import { names, type Claim, type LogEngineSuiteOptions, type World } from './sui
 // The conformance suite for log engines. It lists the _claims_, which are the guarantees that an engine must give. Each
 // has a function in proofs/ that tests it in a fresh `EngineWorld`, which is a small simulated cluster.
 //
-// "News" in the name of a claim is a deferrable message: a notification of a decision for which no client is waiting,
-// and which a real member therefore delays.
+// "News" in the name of a claim is a notification of a decision for which no client is waiting. A real member delays
+// such messages. A world with the option `newsDelay` delays them for so long that a test fails if it waits for one.
 
 export type { Claim, LogEngineSuiteOptions } from './suite-world.ts'
 
@@ -33,8 +33,9 @@ export function logEngineClaims<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   suite: LogEngineSuiteOptions = {},
 ): readonly Claim[] {
+  // The crash test repeats one scenario, and crashes the leader `crashStride` events later each time.
   const { size = 3, takesCommands = 'leader', crashStride = 1 } = suite
-  // Two names are reserved for joining members.
+  // `names` is the alphabet, as one string. Each member is named by a letter, and two are kept for joining members.
   if (!Number.isInteger(size) || size < 3 || size > names.length - 2)
     throw new RangeError(`the log-engine suite needs 3 to ${names.length - 2} members, not ${size}`)
   if (!Number.isInteger(crashStride) || crashStride < 1)
