@@ -26,9 +26,11 @@ export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
 
 function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
   const { kind, right, check, reportsRepair, servedBy, handler } = rpc
-  // `admit` passes a call to `handle` if the caller has the permission (`right`), and refuses it otherwise. It also
-  // needs to know whether the call is a read or a write (`kind`), whether the leader must confirm that authentication
-  // is off (`check`), and whether operators use the call to watch a repair (`reportsRepair`).
+  // `admit` passes a call to `handle` if the caller is allowed to make it, and refuses it otherwise. It needs to know:
+  // - `kind`: whether the call is a read or a write.
+  // - `right`: the permission that the caller must have.
+  // - `check`: whether the leader must confirm that authentication is off.
+  // - `reportsRepair`: whether operators use the call to watch a repair.
   const admission = { kind, right, check, reportsRepair }
   const handle = (call: Unary, message: Uint8Array): void => {
     try {
@@ -64,9 +66,9 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // This must come after the handler's constructor, because both may start a linearizable read, and without a quorum
-    // the reads fail in the order in which they began. The handler's failure ends the stream, and this one resumes it.
-    // In the opposite order, the stream would be resumed first, and its requests would get in.
+    // This must come after the handler's constructor. A watch's handler may also pause the stream for a linearizable
+    // read, and ends the stream if that read fails. Without a quorum, both reads fail, in the order in which they
+    // began. If ours failed first, it would resume the stream, and let requests in before the handler could end it.
     catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
@@ -131,7 +133,7 @@ function catchUpIfRefused({ access, member }: EtcdParts, call: Streaming, right:
 
   call.pause()
   const resume = (): void => call.resume()
-  member.read(resume, resume)
+  member.read(/* on success */ resume, /* on failure */ resume)
 }
 
 /** Responds to a malformed request. Rethrows other errors, which are bugs. */

@@ -54,8 +54,9 @@ export class FaultInjector {
     const { draws } = this.site
     const sink = this.createSink(only, leader)
 
-    // There are two plans. The `extra` one has the fault types that are off by default, and the `timed` one has the
-    // usual ones. Switching on an extra type therefore does not change when a seed's usual faults occur.
+    // `faultKinds` has the rules for each type of fault, including the plan (`sequence`) that it belongs to. The plan
+    // `timed` has the usual types, and `extra` has those that are off by default. Switching on an extra type therefore
+    // does not change when a seed's usual faults occur.
     for (const sequence of ['timed', 'extra'] as const) {
       const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
       if (typesInSequence.length > 0) this.scheduleNext(planFaults(draws, sequence, typesInSequence), sink)
@@ -63,7 +64,7 @@ export class FaultInjector {
     new AimedFaults(this.site, types, sink).start()
   }
 
-  /** Returns the object through which both sources of random faults begin them. */
+  /** Returns the _sink_: the object through which both `scheduleNext` and `AimedFaults` begin their random faults. */
   private createSink(only: readonly number[] | undefined, leader: () => Machine | undefined): FaultSink {
     const { draws, loop } = this.site
     const startedAt = loop.now
@@ -78,6 +79,7 @@ export class FaultInjector {
         if (this.obstacleTo(fault.type, fault.target) !== undefined) return
 
         this.randomFaultNumbers.push(number)
+        // `draws.for` returns a separate random stream for each name, so leaving out other faults changes nothing here.
         const random = draws.for(`strength of fault ${number}`)
         this.begin(fault, Math.min(duration, activeTimeLeft()), `fault ${number}`, random)
       },
@@ -119,9 +121,11 @@ export class FaultInjector {
 
     this.noteBeginning(record, label)
 
-    // Ending a fault removes its cause, and usually its effects stop at the same moment. But some faults "linger". When
-    // the replacement of a member is ended, for example, the new member still has to join. Such a fault calls
-    // `markEffectsOver` itself, later.
+    // The rest of this method runs in this order:
+    // 1. `kind.begin`, further down, starts the fault. It returns `removeCause`, the function that undoes it.
+    // 2. Later, `endFault` calls `removeCause`: when the duration is up, the world is healed, or the fault ends itself.
+    // 3. `markEffectsOver` records the end. Usually `endFault` calls it, but a fault that "lingers" does so itself.
+    //    When the replacement of a member is ended, for example, the new member still has to join.
     const { target } = record
     const markEffectsOver = (): void => {
       record.end = loop.now
@@ -135,8 +139,7 @@ export class FaultInjector {
       removeCause()
     }
 
-    // Start the fault. `kind.begin` returns the function that undoes it, which `endFault` above calls later. The fault
-    // gets `endFault` so that it can end itself, as a lost response does once it has hit a write.
+    // With `end`, a fault can end itself, as a lost response does once it has hit a write.
     const removeCause = kind.begin(record, { random, operator: this.operator, end: endFault, markEffectsOver })
     this.pendingEnds.add(endFault)
 

@@ -2,13 +2,6 @@
 // that the node already has. The peer finds the latest of them that it has too, and responds with the next few blocks.
 // The node asks again until it has the wanted one.
 //
-// `state.downloads` has the progress of the download from each peer, in two fields:
-//
-// - `reached` is the last block of that peer's latest response that is in our tree.
-// - `arrivals` marks the moment of our latest request. The tree numbers its blocks in the order in which it adds them.
-//   A block's number is its `arrival`, and the tree's `arrivals` is the next number. So we had a block before the
-//   request exactly if its `arrival` is below the download's `arrivals`.
-//
 // `tree.get` finds only valid blocks. `tree.has` is also true for an invalid one, which must not be requested again.
 
 import { present, type NodeId } from '../core/index.ts'
@@ -35,6 +28,9 @@ export function request<Block extends ChainBlock, Derived>(
     if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
   }
 
+  // A download's progress has two fields:
+  // - `reached` is the last block of the peer's latest response that is in our tree.
+  // - `arrivals` is the number of blocks that had ever been added to the tree when we sent the latest request.
   downloads[peer] = { reached: downloads[peer]?.reached, arrivals: state.tree.arrivals }
   env.sendAhead(peer, { type: 'ask', wanted, known: locator(node) })
 }
@@ -62,13 +58,16 @@ function locator<Block extends ChainBlock, Derived>({ state, chain }: ChainNode<
 
 /**
  * Records how far a response has come, and requests the next blocks if it advanced the download. Otherwise the download
- * rests until the peer announces its head again. `arrivalsBefore` is the tree's `arrivals` before the response.
+ * rests until the peer announces its head again.
+ *
+ * The tree numbers its blocks in the order in which it adds them. A block's number is its `arrival`, and the tree's
+ * `arrivals` is the next number. `arrivalsBeforeResponse` is the value that it had before this response was handled.
  */
 export function continueDownload<Block extends ChainBlock, Derived>(
   node: ChainNode<Block, Derived>,
   { blocks, wanted }: Blocks<Block>,
   peer: NodeId,
-  arrivalsBefore: number,
+  arrivalsBeforeResponse: number,
 ): void {
   const { state, chain } = node
   const download = state.downloads?.[peer]
@@ -84,13 +83,14 @@ export function continueDownload<Block extends ChainBlock, Derived>(
   // would only have them rejected again.
   if (reachedBlock !== blocks.at(-1)) return
 
-  // Ask for more only if the response was a step forward. That depends on when its last block entered our tree:
+  // Ask for more only if the response was a step forward. That depends on when its last block entered our tree. Suppose
+  // that `arrivals` was 50 at our request, and 60 just before the response. Then the block's `arrival` is:
   //
-  // - With this response: it has brought new blocks. This is the usual case.
-  // - Between our request and this response: another peer was faster. This download ends, so parallel ones merge.
-  // - Before our request: the locator is only a sample, so the peer may have started well below the first block that we
-  //   lack. We go on through these old blocks, as long as each response ends higher than the previous one.
-  const isNew = reached.arrival >= arrivalsBefore
+  // - 60 or more: this response has brought new blocks. This is the usual case.
+  // - 50 to 59: another peer was faster. This download ends, so parallel ones merge.
+  // - Below 50: the locator is only a sample, so the peer may have started well below the first block that we lack. We
+  //   go on through these old blocks, as long as each response ends higher than the previous one.
+  const isNew = reached.arrival >= arrivalsBeforeResponse
   const predatesRequest = reached.arrival < download.arrivals
   const reachedEarlier = download.reached === undefined ? undefined : chain.tree.get(download.reached)
   const passesOldBlocks = predatesRequest && reached.height > (reachedEarlier?.height ?? 0)

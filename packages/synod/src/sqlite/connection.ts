@@ -43,11 +43,6 @@ const cachedMax = 500
  *     query                 SELECT …                      is repeated if an error has lost the transaction
  *     commit                COMMIT                        is cleared
  *
- * What an error means depends on the method that wraps the work:
- *
- * - `runAs` wraps the user's SQL. If that SQL is at fault, only its statement fails, and the connection goes on.
- * - `orFailStorage` wraps Synod's own work. On any error, the storage has _failed_, and refuses all further work.
- *
  * Members may run different releases of Synod. `rules.cluster` says which new behaviors they have all agreed to switch
  * on. While a behavior is off, this class must act exactly as earlier releases do.
  */
@@ -200,7 +195,10 @@ export class Connection {
 
   // Synod's own SQL
 
-  /** Calls `work`. If that throws, the storage counts as failed. */
+  /**
+   * Wraps Synod's own work. If that throws, the storage has _failed_, and refuses all further work. The user's SQL is
+   * wrapped in `runAs` instead, where an error normally fails only one statement.
+   */
   private orFailStorage<Result>(work: () => Result): Result {
     this.check()
     try {
@@ -289,8 +287,8 @@ export class Connection {
   }
 
   /**
-   * Calls `work`, and then undoes all changes that it has kept. With `execution: 'leader'`, the leader runs commands in
-   * this way, to record their writes.
+   * Calls `work`, and then undoes all its changes, even those that it has ended with `keep`. With the option
+   * `execution: 'leader'`, the leader runs commands in this way to record their writes, which all members then replay.
    */
   speculate(work: () => void): void {
     const wasInTransaction = this.db.isTransaction
@@ -418,6 +416,7 @@ export class Connection {
       this.redo.add(step.repeat, parameterBytes + step.bytes)
       return result
     } catch (error) {
+      // `runAs`, inside `work`, has set this flag. If the transaction is lost, nothing of this step is left to repeat.
       if (this.isTransactionLost) this.restoreTransaction(error)
       else this.redo.add(step.repeat, parameterBytes + step.bytes)
       throw error
@@ -483,24 +482,24 @@ export class Connection {
 
     // With hoisting, SQLite would accept a date function in an index or a generated column, where 'now' corrupts data.
     this.setDateHoisting(false)
-    const keys = new MigrationForeignKeys(this.db)
-    this.foreignKeys = keys
+    const foreignKeys = new MigrationForeignKeys(this.db)
+    this.foreignKeys = foreignKeys
     try {
       let rest = withoutByteOrderMark(sql)
       while (firstWordOf(rest) !== undefined) {
-        // Pragmas for foreign keys do not work inside a transaction, so `runPragma` emulates them. For any other
-        // statement, it does nothing and returns 0.
-        const pragmaLength = this.orFailStorage(() => keys.runPragma(rest))
-        const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(rest, inputs, keys)
+        // Pragmas for foreign keys do not work inside a transaction, so `runPragma` emulates them, and returns the
+        // length of the pragma's text. For any other statement, it does nothing and returns 0.
+        const pragmaLength = this.orFailStorage(() => foreignKeys.runPragma(rest))
+        const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(rest, inputs, foreignKeys)
         rest = rest.slice(length)
       }
 
       // The earliest release allows neither suspended foreign keys nor a byte-order mark.
-      if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.scriptsNeedingUpgrade.add(sql)
-      if (keys.isSuspended) this.runMigrationChore(inputs, () => checkForeignKeys(this.db))
+      if (foreignKeys.isSuspended || sql !== withoutByteOrderMark(sql)) this.scriptsNeedingUpgrade.add(sql)
+      if (foreignKeys.isSuspended) this.runMigrationChore(inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined
-      this.orFailStorage(() => keys.resume())
+      this.orFailStorage(() => foreignKeys.resume())
     }
 
     this.runMigrationChore(inputs, () => this.checksum.watch())
@@ -508,17 +507,17 @@ export class Connection {
   }
 
   /** Runs the next statement of a migration, and returns its length. */
-  private runMigrationStatement(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
+  private runMigrationStatement(sql: string, inputs: Inputs, foreignKeys: MigrationForeignKeys): number {
     const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
     // While foreign keys are off, their ON DELETE and ON UPDATE actions must not run. `beforeStatement` throws if one
     // would, and `afterStatement` if one has.
-    this.runMigrationChore(inputs, () => keys.beforeStatement(statement.sourceSQL))
+    this.runMigrationChore(inputs, () => foreignKeys.beforeStatement(statement.sourceSQL))
     this.runAs('migration', inputs, () => statement.all())
 
     // The migrations of a new cluster are exempt from this check, because they cannot be rejected.
     if (this.rules.cluster.virtualRowidLimit && inputs.isInitial !== true) refuse(this.rowids.refusalAfter(statement))
 
-    this.runMigrationChore(inputs, () => keys.afterStatement())
+    this.runMigrationChore(inputs, () => foreignKeys.afterStatement())
     this.readSchema()
     this.orFailStorage(() => this.migrationChecksum.afterStatement())
     return statement.sourceSQL.length
@@ -558,7 +557,11 @@ export class Connection {
 
   /**
    * Calls `work` with the authorizer set to this role, and with this time and these random numbers for SQL's functions.
-   * If `work` throws, this decides whether only the statement has failed, or the storage.
+   * If `work` throws, there are three cases:
+   *
+   * - Only the statement has failed, as when it violates a constraint.
+   * - The open transaction is lost with it. This sets `isTransactionLost`, and the caller restores the transaction.
+   * - The storage has failed, as when the disk cannot be written. `this.statementError` then throws.
    */
   private runAs<Result>(role: Role | undefined, inputs: Inputs, work: () => Result): Result {
     this.check()
@@ -577,7 +580,7 @@ export class Connection {
 
       // After a report of corruption, the transaction may still be open, but SQLite refuses to commit it.
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
-      // The failed statement's rows are gone, so its effect on the checksums has to go too.
+      // Take the failed statement out of the checksums. `rewindStatement` allows for the rows that OR FAIL has kept.
       if (this.isTransactionLost) this.checksum.rewind(sums)
       else this.orFailStorage(() => this.checksum.rewindStatement(sums))
 

@@ -57,7 +57,7 @@ const revisionsSkippedInRecovery = 1_000_000_000
 
 /** A command that is paused, either in the middle of a long operation or until the store has reclaimed memory. */
 interface Unfinished {
-  /** The remaining operations. */
+  /** The operations that have not started. `Operations.rest` has copied them, so they outlive the command's bytes. */
   readonly remaining: Operations
   readonly contexts: readonly StoreContext[] | undefined
   /** How many of the command's operations are complete. */
@@ -88,6 +88,7 @@ interface Unfinished {
  *   and each `proceed` checks the memory again.
  */
 export class ReplicatedStore implements StateMachine<StoreContext> {
+  /** The store in use. Restoring a snapshot replaces it with a new one. */
   private current: Store
   private readonly checksum: Checksum
   /** The index of the last applied command. After a restore, it is 0 until the next command. */
@@ -164,7 +165,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
     // `Operations` decodes a few operations ahead, and `prefetch` loads their keys into the CPU's cache.
     const remaining = new Operations(operations, (ahead) => prefetch(this.current, ahead))
-    if (!this.waitsForMemory(control)) return this.applyFrom(remaining, contexts, 0, this.stepEnd)
+    if (!this.waitsForMemory(control))
+      return this.applyFrom(remaining, contexts, /* alreadyCompleted */ 0, this.stepEnd)
 
     // Pause before the first operation.
     this.unfinished = { remaining: remaining.rest(), contexts, completed: 0, awaitsMemory: true }
@@ -210,23 +212,26 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return this.applyFrom(remaining, contexts, completed + 1, stepEnd)
   }
 
-  /** Steps are measured in deleted keys. A step that starts now ends when the store's count of them reaches this. */
+  /**
+   * The value of the store's running count `deletedKeys` at which a step that starts now must pause. All operations of
+   * the step share that allowance: with 2,000 keys per step, a deletion of 1,500 leaves 500 for the later ones.
+   */
   private get stepEnd(): number {
     return this.current.deletedKeys + this.keysPerStep
   }
 
   /**
-   * Applies the remaining operations of a command, of which `from` are already complete. Returns true if it has paused
-   * in the middle of one, and false if the command is complete.
+   * Applies the remaining operations of a command. Returns true if it has paused in the middle of one, and false if the
+   * command is complete.
    */
   private applyFrom(
     remaining: Operations,
     contexts: readonly StoreContext[] | undefined,
-    from: number,
+    alreadyCompleted: number,
     stepEnd: number,
   ): boolean {
-    let completed = from
-    // A budget limits the number of operations in a command, and any further ones are dropped.
+    let completed = alreadyCompleted
+    // `takesMore` counts the operation, and returns false if the command has too many. The rest are then dropped.
     while (!remaining.done && this.budget?.takesMore() !== false) {
       const context = contexts?.[completed]
       const keysLeft = stepEnd - this.current.deletedKeys
@@ -285,6 +290,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
     // The table of operations has a row for each type, which says what level it needs. The levels up to
     // `lastLegacyLevel` were released before this check existed, so their operations are always allowed.
+    // `withoutCaller` removes the wrapper that names the user of an authenticated operation.
     const needed = rowOf(withoutCaller(operation)).level
     const { level } = this.current
     return needed > Math.max(level, lastLegacyLevel) ? levelTooLow(needed, level) : undefined
@@ -362,7 +368,7 @@ class StoreIncrements implements Increments {
   }
 }
 
-/** Combines observers into one that notifies each of them in order. */
+/** Combines observers into one that passes each event to all of them in order. `StoreObserver` describes the events. */
 function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
   return {
     changed(revision, changes) {
@@ -387,14 +393,14 @@ function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
     ended(lease, hasExpired) {
       for (const observer of observers) observer.ended?.(lease, hasExpired)
     },
-    asked(id, question) {
-      for (const observer of observers) observer.asked?.(id, question)
+    asked(leaseId, requestId) {
+      for (const observer of observers) observer.asked?.(leaseId, requestId)
     },
-    renewalAsked(id, question) {
-      for (const observer of observers) observer.renewalAsked?.(id, question)
+    renewalAsked(leaseId, requestId) {
+      for (const observer of observers) observer.renewalAsked?.(leaseId, requestId)
     },
-    told(question, seconds) {
-      for (const observer of observers) observer.told?.(question, seconds)
+    told(requestId, ttlSeconds) {
+      for (const observer of observers) observer.told?.(requestId, ttlSeconds)
     },
     checked(operation) {
       for (const observer of observers) observer.checked?.(operation)

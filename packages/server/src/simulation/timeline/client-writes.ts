@@ -17,8 +17,9 @@ import type { Mutation } from './write-tracker.ts'
 
 // Records the writes of Synod's client in the timeline, which is the log of events that a failed simulation prints.
 //
-// An `Invocation` is an intercepted call, and its `proceed` runs the real method. `begin` adds the call to the
-// timeline, and `settle` records its outcome. The store's `history` has every revision that the cluster has applied.
+// An `Invocation` is an intercepted call of a client's method: `self` is the client, `values` are the arguments, and
+// `proceed` runs the real method. The simulated world (`site`) keeps a `history` of every revision that the cluster has
+// applied, and `history.writes` matches those revisions with the clients' calls.
 
 /**
  * The store's history normally notices that a write was applied by seeing the revision that the write created. But a
@@ -48,8 +49,9 @@ export function recordWrite(invocation: Invocation<Client>): unknown {
   const call = begin(invocation, { isWrite })
   if (isWrite) history.writes.began(call, branches)
 
-  // `settle` calls this if the write succeeds, and shows the returned text in the timeline. `writes.settled` takes the
-  // revision that the write has created, or undefined if it has created none.
+  // `begin` has added the call to the timeline, and `settle` adds its outcome. On success, it shows the text from
+  // `settleAndDescribe`, and on failure it calls its last argument. Both callbacks tell `writes.settled` which revision
+  // the write has created, where undefined means none.
   const settleAndDescribe = (result: StoreResult): Text => {
     history.writes.settled(call, hasWritten(result) ? result.revision : undefined)
     return resultText(result)
@@ -63,9 +65,9 @@ export function recordWrite(invocation: Invocation<Client>): unknown {
 /**
  * What the call would change, as two lists of mutations: one for the case that its conditions hold, and one for the
  * case that they do not. Returns no lists if the arguments are invalid. A mutation has the affected keys, and the
- * checksum of the new value, which is undefined for a delete. The invocation's `values` are the call's arguments.
+ * checksum of the new value, which is undefined for a delete.
  */
-function branchesOf({ self: client, method, values: [first, value] }: Invocation<Client>): Mutation[][] {
+function branchesOf({ self: client, method, values: [keyOrTransaction, value] }: Invocation<Client>): Mutation[][] {
   const mutationsOf = (operation: Operation): Mutation[] => {
     if ('get' in operation) return []
 
@@ -76,7 +78,7 @@ function branchesOf({ self: client, method, values: [first, value] }: Invocation
   }
 
   // `put(key, value)` is treated as the transaction `{ do: [{ put: key, value }] }`, and `delete` likewise.
-  const transaction = method === 'transaction' ? first : { do: [{ [method]: first, value }] }
+  const transaction = method === 'transaction' ? keyOrTransaction : { do: [{ [method]: keyOrTransaction, value }] }
   try {
     const { do: onSuccess = [], else: onFailure = [] } = transaction as Transaction<Operation[], Operation[]>
     return [onSuccess.flatMap(mutationsOf), onFailure.flatMap(mutationsOf)]

@@ -43,7 +43,7 @@ export class Call extends Stream implements Unary {
   isAnswered = false
   /** Whether the handler has received the call. */
   hasReachedHandler = false
-  /** Set only for a plain HTTP response. The counters know only gRPC status codes, so it is counted under this one. */
+  /** For a page, the gRPC status code under which the metrics count it, since they know no HTTP statuses. */
   pageGrpcCode: number | undefined = undefined
   /** Called once, when the stream is closed. */
   onClose: (() => void) | undefined = undefined
@@ -58,7 +58,10 @@ export class Call extends Stream implements Unary {
         readonly writable: () => void
       }
     | undefined = undefined
-  /** The request's claim on the server's memory budget. Only a large request has one. */
+  /**
+   * The server has a memory budget, from which a call reserves bytes through a _claim_. Only a request that exceeds its
+   * flow-control window needs a claim.
+   */
   requestClaim: MemoryClaim | undefined = undefined
   /** The response's claim on the server's memory budget. See `memory`. */
   responseClaim: MemoryClaim | undefined = undefined
@@ -196,20 +199,19 @@ export class Call extends Stream implements Unary {
   }
 
   /**
-   * Replaces the body's buffer, which has `capacity` bytes, with one that has at least `length`.
+   * Replaces the body's buffer, which has `capacity` bytes, with one that has at least `neededLength`.
    *
    * Allocating the announced length at once would save copies, but a client could then announce much and send little.
-   * So the buffer at most doubles, unless the message's memory is reserved in the budget.
+   * So the buffer at most doubles, unless more bytes have really arrived, or the message's memory is reserved.
    */
-  private growBody(capacity: number, length: number): void {
-    // The server lets a client send more than the initial window only once the request's memory is reserved. So a
-    // request that has a claim and has grown beyond that window must have its reservation. A page is excluded, because
-    // it has no gRPC prefix, and so its `announcedLength` is meaningless.
-    const isReserved = length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
+  private growBody(capacity: number, neededLength: number): void {
+    // A claim alone does not show that its reservation was granted. But until it is, the client cannot send more than
+    // `defaultWindow` bytes. A page is excluded, because it has no gRPC prefix to announce its length.
+    const isReserved = neededLength > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
     const capacityMax = isReserved ? Infinity : capacity * 2
-    const wanted = Math.min(capacityMax, this.announcedLength ?? length)
+    const wanted = Math.min(capacityMax, this.announcedLength ?? neededLength)
 
-    const larger = Buffer.allocUnsafeSlow(Math.max(length, wanted))
+    const larger = Buffer.allocUnsafeSlow(Math.max(neededLength, wanted))
     this.body?.copy(larger, 0, 0, this.bodyLength)
     this.body = larger
   }

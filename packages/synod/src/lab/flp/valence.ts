@@ -1,6 +1,7 @@
 // The terms of the impossibility proof by Fischer, Lynch and Paterson (FLP), applied to a model of Paxos. An event is
-// the delivery of a message or the firing of a timer, and a schedule is a sequence of events. A configuration is
-// bivalent if both 0 and 1 can still be decided from it, and univalent (0-valent or 1-valent) if only one of them can.
+// the delivery of a message or the firing of a timer, encoded as a number. A schedule is a sequence of events.
+// A configuration is the state of all participants and all messages in flight. It is bivalent if both 0 and 1 can still
+// be decided from it, and univalent (0-valent or 1-valent) if only one of them can.
 
 import { assert, choose, present, seeded, type NodeId, type RandomState } from '../../core/index.ts'
 import { Configurations, isDelivery, type Configuration, type Next } from './configurations.ts'
@@ -11,7 +12,10 @@ export interface Valence {
   readonly '1'?: readonly number[]
 }
 
-/** How many schedules are tried before a configuration counts as univalent. */
+/**
+ * How many schedules are tried before a configuration counts as univalent. With three participants, `tryToDecide` has
+ * nine kinds of schedule, so each is tried twice.
+ */
 const schedulesMax = 18
 /** The maximum length of a schedule. */
 const stepsMax = 60
@@ -20,6 +24,9 @@ const stepsMax = 60
  * Finds out which values can be decided from a configuration, by trying a few schedules with at most one crash each.
  * Two schedules that decide differently prove that it is bivalent. "Univalent" is only an estimate: it means that no
  * schedule for the other value was found.
+ *
+ * The base class has the model. `successors` lists a configuration's possible events, each with the configuration
+ * `after` it. `decided` returns its decided value, if any, and `space.actor` says at which participant an event occurs.
  */
 export class Valences extends Configurations {
   /** Returns the valence of a configuration. */

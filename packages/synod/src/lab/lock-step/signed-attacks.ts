@@ -19,6 +19,7 @@ export interface SignedTarget {
   readonly hasOnlyTheseValues: boolean
 }
 
+/** A flaw is a way in which a message can be invalid, such as a forged signature. Returns those that apply here. */
 function flawsOf({ hasOnlyTheseValues }: SignedTarget): readonly Flaw[] {
   return allFlaws.filter((flaw) => hasOnlyTheseValues || flaw !== 'a value that is not allowed')
 }
@@ -41,10 +42,11 @@ export function signedAttacks(target: SignedTarget): Attacks<SignedValue> {
  * sends in a round, given the `correct` messages that it would send if it were honest.
  */
 class SignedTraitors {
-  /** Says which nodes are traitors, and provides their keys and their random numbers. */
+  /** Says which nodes are traitors, and has their keys. `conspiracy.choose(n)` returns a random integer below n. */
   private readonly conspiracy: Conspiracy
   private readonly values: readonly Value[]
   private readonly flaws: readonly Flaw[]
+  /** Signs chains. `signers` lists all the traitors. If the sender is one of them (`hasSender`), it comes first. */
   private readonly chains: ChainSigner
 
   constructor(conspiracy: Conspiracy, target: SignedTarget) {

@@ -35,7 +35,7 @@ export interface Head {
   /** The number of the newest session. Members propose commands in sessions, by which a repeat is recognized. */
   readonly lastSession: number
   readonly sessions: WrittenSessions
-  /** The ID of the newest effect that a command has requested. */
+  /** The ID of the newest effect: an action outside the state, such as sending a mail, that a command has requested. */
   readonly lastEffect: number
   /** The effects that are still to be performed, as pairs of an ID and an effect. */
   readonly effects: readonly (readonly [number, unknown])[]
@@ -67,7 +67,7 @@ const newestFormat = 4
 
 /** Returns the field `v`, as in the table above. */
 function formatOf({ version, level }: Head): number {
-  // `firstPlainLevel` is 2, the first level that is stored as a plain number.
+  // `firstPlainLevel` is 2. It is named after the encoding of log operations that begins at that level.
   if (level >= firstPlainLevel) return newestFormat
   if (level === 1) return 3
   return version === undefined ? 1 : 2
@@ -94,9 +94,9 @@ export function parseHead(text: string): Head {
   const { v, finalized, level: levelField, ...fields } = stored
   const level = levelField ?? (finalized === true ? 1 : 0)
 
-  // A member discards a malformed snapshot, and that must not happen to the intact snapshot of a later release. A later
-  // release changes the format only together with the level. So the level is checked first, and an unknown format at a
-  // known level does mean that the snapshot is malformed.
+  // A member discards a malformed snapshot, so the intact snapshot of a later release must get a different error. Such
+  // a release raises the level whenever it changes the format. An unknown level therefore means a later release, and an
+  // unknown format at a known level means damage.
   if (isNumber(level) && level > newestLevel)
     throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
   if (Number(v) > newestFormat)
@@ -140,6 +140,7 @@ function isHead(head: unknown): head is Head {
   return isSchedule && isList(sessions, isSession) && isNumbered(effects, () => true)
 }
 
+/** `opening` counts the member's earlier starts, and `lowest` is the first command whose outcome is still kept. */
 function isSession(session: unknown): boolean {
   return (
     hasFields(session, { number: 'number', member: 'string', opening: 'number', lowest: 'number' }) &&
@@ -147,6 +148,7 @@ function isSession(session: unknown): boolean {
   )
 }
 
+/** A report is one member's checksum (`sum`) of its state at a log index. */
 function isReport(report: unknown): boolean {
   return hasFields(report, { member: 'string', index: 'number', sum: 'number' })
 }

@@ -7,7 +7,8 @@ import { readContact } from '../membership/contact.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>
 
-// The next three limits count the calls of `Placement.check`, of which there are two per election timeout.
+// The next three limits count the calls of `Placement.check`, of which there are two per election timeout. With a
+// timeout of one second, 6 checks are three seconds, and 600 are five minutes.
 
 /** A new leader stays for at least this many checks, so that it first serves the requests that have waited for it. */
 const tenureChecks = 6
@@ -17,14 +18,14 @@ const chosenTenureChecks = 600
 const transferChecks = 6
 
 /**
- * Before a voter may take over, it must have been healthy for a number of election timeouts, its _probation_. If a
- * voter with a still higher priority is on probation too, the lower one must wait this many timeouts longer. Suppose
- * that b with priority 1 and c with priority 2 start at about the same time. Leadership then moves straight to c, and
- * not first to b.
+ * The extra probation, in election timeouts, for a voter that is not the best one. Suppose that b with priority 1 and c
+ * with priority 2 start at about the same time. Because b has to wait longer, leadership moves straight to c.
+ *
+ * A voter's _probation_ is the time for which it must have been healthy before it may take over.
  */
 const waitForBetter = 10
 
-/** How far this leader has got in passing on its leadership. `startedAtCheck` is its `tenure` at the start. */
+/** How far this leader has got in passing on its leadership. `startedAtCheck` counts checks since its election. */
 type Move =
   | { readonly type: 'none' }
   /**
@@ -56,7 +57,9 @@ const none: Move = { type: 'none' }
  */
 export class Placement {
   private readonly core: Core
+  /** Has the peers' health reports. Its `candidates` have a record for each peer, with its priority and probation. */
   private readonly health: Health
+  /** Carries out a transfer of leadership. */
   private readonly handover: Handover
   private move: Move = none
   /** The latest leader that this member knows of. */
@@ -130,7 +133,7 @@ export class Placement {
    * over to such a member, unless an operator had asked it to.
    */
   private judgePredecessor(predecessor: NodeId, leader: NodeId): void {
-    // `candidates` has a record for each peer, with its priority, its probation and what it reports as a candidate.
+    // `record.candidacy` comes from the predecessor's own health reports.
     const record = this.health.candidates.of(predecessor)
     if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
   }
@@ -180,7 +183,8 @@ export class Placement {
     const { move, health } = this
     if (move.type !== 'surveying' || health.awaits(move.to, move.survey)) return
 
-    // No response is awaited any more. Unless the successor is ready, and is still the best choice, the move ends here.
+    // The successor has responded, or no response can be expected. The move ends here, unless the successor is ready
+    // and is still the best choice.
     const { to, index, deadline } = move
     const { clock, log } = this.core.ports
     this.move = none

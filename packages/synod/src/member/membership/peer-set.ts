@@ -80,13 +80,11 @@ export class PeerSet {
    * A leader ignores a learner until the membership records the ID of the learner's disk. While it is ignored, the
    * learner cannot catch up, and so is not promoted. As a result, the disk of every added voter is on record, and a
    * voter that returns with an empty disk is recognized before its acknowledgements can count.
-   *
-   * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
-    // A message is ignored only if all three hold: its sender is a learner without a recorded disk, this member leads,
-    // and the cluster is not Byzantine. The learners of a Byzantine cluster publish their disk IDs only after they have
-    // caught up, so an ignored one would wait forever.
+    // Even a learner without a recorded disk is accepted in two cases:
+    // - This member is a follower. Its membership may be stale, and the "learner" may be the current leader.
+    // - The cluster is Byzantine. Its learners publish their disk IDs only after they have caught up.
     return !this.learnersWithoutDisk.has(from) || !this.core.status.leading || this.core.faultModel.isByzantine
   }
 
@@ -102,8 +100,8 @@ export class PeerSet {
    */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
-    // There is normally nothing to do if neither membership has changed. But a member that starts with a repair has no
-    // `removalBaseline`. When the repair ends, the code below must run once more to set it.
+    // Return if neither membership has changed, with one exception. A member that starts with a repair has no
+    // `removalBaseline`, so the first call after the repair must go on to set it.
     const hasBaselineIfPossible = repairing || this.removalBaseline !== undefined
     if (membership === this.newest && committedMembership === this.committed && hasBaselineIfPossible) return
 
@@ -126,8 +124,7 @@ export class PeerSet {
       return
     }
 
-    // Advance the baseline, except during a repair. If that has changed it, the members that were only in the previous
-    // baseline have been removed.
+    // If the baseline advances from a, b and c to a and b, then c was removed. During a repair, it does not advance.
     if (!repairing) this.removalBaseline = committedMembership
     if (previousBaseline !== undefined && this.removalBaseline !== previousBaseline)
       this.reportRemovals(previousBaseline, committedMembership)
@@ -198,8 +195,8 @@ export class PeerSet {
   private connect(): void {
     // A peer with an empty contact has given no address.
     const temporary = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
-    const reachable = Object.fromEntries(temporary.map(([id, { contact }]) => [id, contact]))
-    this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.memberContacts() })
+    const temporaryContacts = Object.fromEntries(temporary.map(([id, { contact }]) => [id, contact]))
+    this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...temporaryContacts, ...this.memberContacts() })
   }
 
   /** The introducers are used only until this member has learned a membership. */
@@ -247,6 +244,7 @@ export class PeerSet {
    * removal. Returns true if any removed peers are left.
    */
   dropRemovedPeers(now: Milliseconds): boolean {
+    // The engine's list, unlike this class's own, has only the removed peers that it still has to notify.
     const notYetNotified = this.core.status.removedPeers
     const expired = [...this.removedPeers].filter(([id, { until }]) => until <= now && !notYetNotified.includes(id))
     for (const [id] of expired) {

@@ -20,7 +20,7 @@ interface Taking {
   readonly version: number
   /** The size and the number of the earlier files that this one builds on. Both are 0 for a whole snapshot. */
   readonly before: { readonly bytes: number; readonly files: number }
-  /** How much of the file is synced, or is being synced. */
+  /** How many bytes of the file are synced, or are being synced. */
   synced: number
   /** By how much the journal has grown since the snapshot began. */
   journalBytes: number
@@ -62,7 +62,10 @@ export class SnapshotTaker {
   /** The number of steps in all snapshots so far. It grows while the disk makes progress. */
   steps = 0
   private readonly core: SnapshotHost
-  /** The snapshot files. `store.saved` knows the latest saved state, and `store.served` what peers are fetching. */
+  /**
+   * The snapshot files, not the key-value store. `store.saved` knows the newest saved state, and decides whether the
+   * next snapshot can build on it. `store.served` knows which snapshots peers are fetching.
+   */
   private readonly store: SnapshotStore
   private readonly events: TakerEvents
   private taking: Taking | undefined
@@ -90,36 +93,35 @@ export class SnapshotTaker {
   }
 
   /**
-   * Whether a snapshot is due. `entries` and `bytes` say how much the log has grown since the last one. Each is
-   * compared with a fraction of its limit: with a `share` of 0.5, the snapshot is due at half the limit.
+   * Whether a snapshot is due, now that the log has grown by `entries` and `bytes` since the last one. It is due when
+   * either reaches `fractionOfLimit` times its limit. Each member uses a different fraction, so that they do not all
+   * take their snapshots at once.
    */
-  due(entries: number, bytes: number, share: number): boolean {
+  due(entries: number, bytes: number, fractionOfLimit: number): boolean {
     const now = this.core.ports.clock.now()
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
 
     // A machine with files of its own has a snapshot file only as a copy for a peer. The next snapshot deletes that
-    // copy, so it is due as soon as the log has grown at all.
-    //
-    // But it waits while a peer is fetching the copy. The peer would be offered the new snapshot instead, and the log
-    // could not be shortened yet anyway. `served.least` returns Infinity if nothing is being fetched.
+    // copy, so it is due as soon as the log has grown at all. But while a peer is fetching the copy, the log could not
+    // be shortened anyway, and a new snapshot would only be offered to the peer in its place.
     const hasCopyForPeer = this.core.machine.stored !== undefined && this.store.files.names.size > 0
     if (hasCopyForPeer) {
-      const oldestBeingFetched = this.store.served.least(now)
-      return entries > 0 && oldestBeingFetched === Infinity
+      const lowestIndexBeingFetched = this.store.served.least(now)
+      return entries > 0 && lowestIndexBeingFetched === Infinity
     }
 
     const limits = this.core.options.snapshots
-    return entries >= share * limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
+    return entries >= fractionOfLimit * limits.entries || (bytes >= fractionOfLimit * this.bytesMax(now) && entries > 0)
   }
 
   /**
    * Returns by how many bytes the journal may grow before a snapshot is due. The log stays in memory, and is replayed
    * at startup, until a snapshot covers it. So a small state, which is cheap to save, is saved sooner than a large one.
    *
-   * `intervalBytes` is a fraction of the state's size, or Infinity if that size is unknown. By default, the result is
-   * kept between 16 MiB and 256 MiB. A machine with files of its own copies nothing for a snapshot, so it always gets
-   * the lower bound.
+   * `intervalBytes` is normally 1/32 of the state's size, or Infinity if that size is unknown. By default, the result
+   * is kept between 16 MiB and 256 MiB: a state of 100 MiB gets 16 MiB, and one of 2 GiB gets 64 MiB. A machine with
+   * files of its own copies nothing for a snapshot, so it always gets the lower bound.
    */
   private bytesMax(now: Milliseconds): number {
     const { bytes } = this.core.options.snapshots
@@ -136,10 +138,10 @@ export class SnapshotTaker {
    */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
-    // `increments` tracks the machine's changes. It is undefined if all snapshots must be whole.
+    // `increments` can list the machine's changes `since` an earlier version. It is undefined if the machine cannot.
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
-      // Bring the machine's own files up to date.
+      // `stored.index` is the last log entry that the machine's own files include.
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
       // If the index is still behind, the save has failed, and has halted the member.
       if (machine.stored.index < snapshot.index) return

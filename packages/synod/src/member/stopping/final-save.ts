@@ -12,7 +12,10 @@ export type FinalSaveCore = Pick<
 
 export interface FinalSaveParts {
   readonly applyLoop: Pick<ApplyLoop<never>, 'end'>
-  /** `probe` asks the leader how far it has committed. `confirmations` counts the responses, and has the highest. */
+  /**
+   * `probe` asks the leader how far it has committed, as a linearizable read would. The response is a _read index_.
+   * `confirmations.count` is the number of responses so far, and `confirmations.index` is the highest read index.
+   */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   readonly health: Pick<Health, 'conditionOf' | 'spare'>
   /** `compaction` starts a snapshot, and `taker` writes it. */
@@ -67,9 +70,8 @@ export class FinalSave {
   /** The end of the log when the stop began. */
   private readonly lastIndexAtStop: Index
   /**
-   * A follower does not know how far the cluster has committed, so it asks the leader for a _read index_, as it would
-   * for a linearizable read. This field is the number of read indexes that had arrived when the stop began. Once the
-   * count is higher, a fresh one has arrived. The field is undefined on the leader, which need not ask.
+   * The number of read indexes that had arrived when the stop began. A follower needs one more, to learn how far the
+   * cluster has committed by now. Undefined on the leader, which knows that itself.
    */
   private readonly confirmationsBefore: number | undefined
   /** The stage and the progress counters at the last check, as one text. Any difference from it is progress. */
@@ -80,6 +82,7 @@ export class FinalSave {
    */
   private stalledFor: Milliseconds = 0
 
+  /** `grace` is the longest time that the stage `draining` may take. */
   constructor(core: FinalSaveCore, parts: FinalSaveParts, grace: Milliseconds) {
     const { status, timers } = core
     this.core = core
@@ -128,7 +131,10 @@ export class FinalSave {
     this.watchProgress()
   }
 
-  /** A snapshot cannot begin in the middle of an entry. While the entry makes progress, the next tick tries again. */
+  /**
+   * A snapshot cannot begin in the middle of a log entry. If the apply loop is working on one (`inEntry`), the next
+   * tick tries again. If it is stuck in one (`blocked`), the save is skipped.
+   */
   private saveIfBetweenEntries(): void {
     // `state.stage` belongs to the apply loop, and is unrelated to this class's `stage`.
     const applyLoopState = this.core.state.stage.type
@@ -141,6 +147,7 @@ export class FinalSave {
     const { snapshots, space } = this.parts
     if (snapshots.taker.busy) return
 
+    // A snapshot that has succeeded covers the last command, which makes `needsSnapshot` false.
     if (this.needsSnapshot) {
       this.skipSave('the snapshot could not be written')
     } else if (space.hasSpaceHere) {
@@ -207,8 +214,9 @@ export class FinalSave {
     const { state, status, machine, hooks, faultModel } = this.core
     if (faultModel.isByzantine || machine.stored !== undefined) return false
 
-    const lastCommand = hooks.lastCommandIndex?.() ?? state.applied
-    return lastCommand > (status.snapshot?.index ?? 0)
+    // If the application does not say which entry had its last command, assume that the last applied one did.
+    const lastCommandIndex = hooks.lastCommandIndex?.() ?? state.applied
+    return lastCommandIndex > (status.snapshot?.index ?? 0)
   }
 
   private beginSnapshot(): void {

@@ -47,13 +47,12 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
 /**
  * The values by which a node chooses among competing branches. The higher `term` wins.
  *
- * `electedAt` is the height of the block that elected the current schedule, or 0 before the first handover. `term` is
- * the same, except that a handover under the earlier rules leaves it unchanged.
+ * Suppose that the current producers were elected in block 10. Then `electedAt` is 10, and so is `term`, unless they
+ * took over under the earlier rules, which never change `term`. Before the first handover, both are 0.
  */
 export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
-  // Under the earlier rules, a handover can come before the electing block, at the height `electedAt`, is irreversible.
-  // The old producers may shut down after the handover, so a longer branch must not undo it. The electing block
-  // therefore ranks as irreversible. Under the safe rules, it always is irreversible already.
+  // The electing block always ranks as irreversible. Under the safe rules it is, but under the earlier ones a handover
+  // can come sooner. The old producers may then shut down, so a longer branch must not undo that handover.
   return { height, term, proposed, irreversible: Math.max(irreversible, electedAt) }
 }
 
@@ -130,6 +129,7 @@ function officeAfter(parent: Branch, block: Block): Office | undefined {
 function barredAfter(before: readonly NodeId[], equivocations: readonly Equivocation[]): readonly NodeId[] | undefined {
   if (equivocations.length === 0) return before
 
+  // The set grows by one for each piece of evidence, unless a producer is named twice or was barred before.
   const after = new Set([...before, ...equivocations.map(({ producer }) => producer)])
   return after.size === before.length + equivocations.length ? [...after] : undefined
 }

@@ -10,8 +10,12 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // A "schedule" lists the producers that take turns. Stakeholders vote for producers with their `choices`. A "handover"
 // replaces the current schedule with the `next` one that they have elected.
 //
-// A producer's block also confirms earlier blocks. A block is "proposed" once a quorum of the producers has confirmed
-// it. An `Agreement` tracks this for one branch, and an `Office` adds the current and the next schedule.
+// A producer's block also confirms earlier blocks. A block is "proposed" once a quorum (over two thirds) of the
+// producers has confirmed it. Three types describe the state after a block, and each extends the one before:
+//
+// - An `Agreement` has the confirmations, and the highest proposed height.
+// - An `Office` adds the current and the next schedule.
+// - A `Branch` adds the stakeholders' `choices`, and the producers that are `barred` from being elected.
 
 /**
  * Returns the next schedule of producers, or undefined if there is no change. `branch` is the state after the new
@@ -56,9 +60,9 @@ export function electedBy(
 }
 
 /**
- * Counts the block's confirmations while the `next` schedule waits to take over. It takes over once a quorum of the
- * current producers has acknowledged its election. Returns the schedule and confirmations after the block, or undefined
- * if the block is invalid.
+ * Counts the block's confirmations while the `next` schedule waits to take over. If block 10 has elected that schedule
+ * (`next.height` is 10), it takes over once a quorum of the current producers knows that block 10 is proposed. Returns
+ * the schedule and confirmations after the block, or undefined if the block is invalid.
  */
 export function earlierHandover(parent: Branch, next: NextSchedule, block: ProducedBlock): Office | undefined {
   // `electedAt` is the height of the block that elected the current schedule. `term` ranks competing branches under the
@@ -71,8 +75,8 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
   if (agreement === undefined) return undefined
   if (!isAcknowledged(agreement, next.height, schedule)) return { ...agreement, schedule, electedAt, term, next }
 
-  // Hand over. `confirmations` lists the producers that have confirmed blocks that are not proposed yet. Of those, only
-  // the ones that keep their seats still count.
+  // Hand over. For each block that is not proposed yet, `confirmations` lists the producers that have confirmed it.
+  // Only those that keep their seats still count.
   const confirmations = agreement.confirmations.map((confirmers) =>
     confirmers.filter((id) => next.schedule.includes(id)),
   )

@@ -45,7 +45,7 @@ import type { Phase, PhaseMessage } from './statements.ts'
 // snapshot, and a `Head` is the first record of a journal segment (one file), with the replica's persistent state.
 //
 // Every `writeX` has a `readX` that reads the same fields in the same order, so the order of properties in the object
-// literals below is part of the format. `u53` is a safe integer.
+// literals below is part of the format. `u53` is a safe integer. messages.ts says what each field means.
 
 // The sizes of encoded values, in bytes. A list, a text or a signature begins with its length.
 const numberBytes = 8
@@ -195,6 +195,7 @@ export function readNewView(input: Reader): NewView {
 
 // Snapshots
 
+/** `vouchers` are the signatures of replicas that wrote this snapshot. `asks` says that the sender needs more. */
 export function writeVouch({ index, digest, vouchers, asks }: Vouch, out: Writer): void {
   out.u53(index)
   writeDigest(digest, out)
@@ -258,10 +259,13 @@ function writeExecuted(executed: ExecutedState, out: Writer): void {
   }
 
   writeMembership(membership, out)
+  // When the last snapshot was due, and the size of the requests since.
   out.u53(snapshotDue)
   out.u53(bytesSince)
+  // The number of the current set of voters, and the checkpoint at which it took over.
   out.u53(configuration)
   writeStable(since, out)
+  // A scheduled change of voters, and how far an idle primary must order null requests for a membership change.
   writeOptional(next, writeNextVoters, out)
   out.u53(filled)
 }
@@ -310,6 +314,7 @@ export function writeHead(head: Head, out: Writer): void {
   writeOptional(head.changing, writeViewChange, out)
   writeOptional(head.newView, writeNewView, out)
   writeStable(head.stable, out)
+  // A seal is the stable checkpoint with which an earlier set of voters ended.
   out.u8(head.seals.length)
   for (const seal of head.seals) writeStable(seal, out)
   writeOptional(head.checkpoint, writeCheckpoint, out)

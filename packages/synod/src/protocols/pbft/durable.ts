@@ -46,7 +46,7 @@ import { extendedHistory, nullRequest } from './statements.ts'
 //     records of the repair      isBegun: true       They are applied.
 //     `repaired`                 undefined           The replica may vote again.
 
-/** Applies a record to the state, both at run time and when replaying the journal. */
+/** Applies a record. `Folding` is the part of a replica that this needs: its state, options and hash function. */
 export function fold(pbft: Folding, record: Durable): void {
   const { repair } = pbft.state
   const isAfterGap = repair !== undefined && !repair.isBegun
@@ -75,8 +75,8 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 }
 
 /**
- * Returns the repair as long as the membership that it found on the damaged disk may be more recent than
- * `state.membership`. Returns undefined if there is no repair, or once the replica has caught up with that membership.
+ * A repair remembers the membership that it found on the damaged disk, while `state.membership` starts over and catches
+ * up. This returns the repair for as long as its membership may be the newer of the two, and otherwise undefined.
  */
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
@@ -85,8 +85,7 @@ export function repairAhead(state: PbftState): Repair | undefined {
   if (isJoining(state)) return repair
 
   // Without a snapshot, the replica replays the peers' log from the first request, and so passes through outdated peer
-  // addresses. It has caught up once it executes a request that it signed after the loss. Only then does it know
-  // `bound`, the highest position at which it may have cast a lost vote. So an unset `bound` means "still behind".
+  // addresses. It has caught up once it executes a request that it signed after the loss, which is what sets `bound`.
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
   return isReplaying ? repair : undefined
 }
@@ -128,15 +127,15 @@ function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
 }
 
 /**
- * Chooses between the voters that the head names and those that `repair` has remembered so far. A head is newer than
+ * Keeps the newer voters: those that the head names, or those that `repair` has remembered so far. A head is newer than
  * all records before it, so its voters win even if they are of the same configuration.
  */
 function skipHead(state: PbftState, repair: Repair, head: Head, namedVoters: KnownVoters): void {
   // The record with the cluster's initial membership may have been in the gap.
   state.first ??= head.first
 
-  const isNewer = namedVoters.configuration >= repair.configuration
-  resetState(state, isNewer || isBlank(state) ? namedVoters : repair)
+  const isAtLeastAsNew = namedVoters.configuration >= repair.configuration
+  resetState(state, isAtLeastAsNew || isBlank(state) ? namedVoters : repair)
 }
 
 /** A snapshot may be older than the head before it, so its voters are taken only from a later configuration. */
@@ -297,7 +296,7 @@ function scheduleSnapshotIfDue({ state, options }: Folding, sequence: Sequence):
     // Other protocols identify a snapshot by its index and term. PBFT has no terms.
     id: { index: sequence, term: 0, membership: state.membership },
     executed: executedOf(state),
-    // No replica has attested to the snapshot yet.
+    // Vouchers are the signatures of replicas that have written the same snapshot.
     vouchers: [],
   }
 }
@@ -344,8 +343,8 @@ function discardLogThrough(state: PbftState, through: Sequence): void {
   state.log.splice(0, through - state.compacted)
   state.compacted = Math.max(state.compacted, through)
 
-  // A seal proves to a lagging replica that a configuration has ended. A replica that lags behind the start of the log
-  // gets the snapshot instead, so it needs no seal from before that point.
+  // A "seal" is the last stable checkpoint of an earlier configuration, and proves its end to a lagging replica. One
+  // that lags behind the start of the log gets the snapshot instead, so it needs no seal from before that point.
   state.seals = state.seals.filter(({ sequence }) => sequence >= state.compacted)
 }
 

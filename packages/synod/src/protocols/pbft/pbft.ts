@@ -154,14 +154,15 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private resumeOrdering(): void {
     const { state } = this
 
-    // `voting` is the range of sequence numbers for which the replica was allowed to send prepares before they were on
-    // disk. The restart may have lost some of those. Marking the range as `forgotten` keeps the replica from accepting
-    // a new pre-prepare there, which could contradict a prepare that it has sent.
+    // To save time, a replica sends prepares before they are on disk, but only for the sequence numbers in the durable
+    // range `voting`. So it may have sent prepares there that it no longer remembers. In the `forgotten` range, it
+    // accepts no new pre-prepare, which could contradict one of those.
     state.forgotten = state.voting
 
-    // Recompute `lastOrdered`, the highest sequence number that has a pre-prepare in this view. It is at least that of
-    // the stable checkpoint. `proposeInherited` raises it for the pre-prepares in the view's new-view message. The loop
-    // raises it for those that the replica has `accepted` since, which `slots` lists by sequence number.
+    // Recompute `lastOrdered`, the highest sequence number that has a pre-prepare in this view, in three steps:
+    // 1. Start from the stable checkpoint.
+    // 2. `proposeInherited` handles the pre-prepares that the new-view message has carried over from earlier views.
+    // 3. The loop covers those that the replica has `accepted` since. `slots` has them by sequence number.
     state.lastOrdered = state.stable.sequence
     proposeInherited(this)
     for (const [sequence, { accepted }] of Object.entries(state.slots))
@@ -192,7 +193,10 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return this.request({ origin: this.env.self, sequence, checksum: crc32(bytes), bytes }, 'contact')
   }
 
-  /** Signs and sends one of this replica's own commands. Returns false if it cannot yet. */
+  /**
+   * Signs and sends one of this replica's own commands, with the function `request` from requests.ts. `content` says
+   * whether it holds client operations or this member's metadata (its "contact"). Returns false if it cannot yet.
+   */
   protected request(command: Command, content: Content): boolean {
     let isAccepted = false
     this.runHandler(() => {
@@ -274,6 +278,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     this.runHandler(() => {
       if (timer === 'status') onStatusTimer(this)
       else if (timer === 'viewChange') onViewChangeTimeout(this)
+      // This timer limits how long the replica holds back its commit messages.
       else if (timer === 'commits') sendHeldBack(this)
       else assert(false, `PBFT sets no timer named ${timer}`)
     })

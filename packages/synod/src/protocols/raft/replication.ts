@@ -34,8 +34,8 @@ import type { Progress } from './state.ts'
 // Three terms are used throughout:
 //
 // - A follower's _window_ is the limit on its unacknowledged appends, which are listed in `Progress.inflight`.
-// - The leader counts _rounds_, and begins a new one for each heartbeat. A request carries the current round, and its
-//   response echoes it. So the leader can tell whether a response is to a request that was sent after some event.
+// - The leader counts _rounds_, and begins a new one for each heartbeat and each batch of reads. A request carries the
+//   current round, and its response echoes it. So the leader can tell which requests were sent after some event.
 // - A follower is _distant_ if its round trip takes several milliseconds or more.
 //
 // The leader treats each follower in one of three modes (`Progress.mode`):
@@ -158,8 +158,8 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
   // The follower must also learn the commit index, which normally travels with new entries. If none are in flight, send
   // an extra heartbeat, or the follower's clients would wait for the next regular one. `toldCommit` is the highest
   // commit index that the follower has been told.
-  const idle = progress.mode === 'replicate' && progress.inflight.length === 0
-  if (idle && progress.toldCommit < state.commitIndex)
+  const hasNothingInFlight = progress.mode === 'replicate' && progress.inflight.length === 0
+  if (hasNothingInFlight && progress.toldCommit < state.commitIndex)
     sendHeartbeat(raft, to, mayDeferCommitNotice(raft, to, progress.toldCommit))
 }
 
@@ -199,6 +199,7 @@ function windowIsOpen(raft: RaftContext, { mode, inflight, inflightBytes }: Prog
   return inflight.length < maxInflightMessages && inflightBytes < maxInflightBytes
 }
 
+/** Sends one AppendEntries. If it is `deferrable`, the host may hold it back briefly (see `mayDeferCommitNotice`). */
 function sendAppend(
   raft: RaftContext,
   to: NodeId,
@@ -256,7 +257,8 @@ export function sendHeartbeats(raft: RaftContext): void {
     if (isInTransit(raft.env, follower)) progress.overtakingRound = raft.state.round
     if (progress.mode === 'snapshot') offerSnapshot(raft, follower, progress)
 
-    // Note the first round whose heartbeat tells a removed member that its removal is committed (`knowsOfRemoval`).
+    // Note the first round whose heartbeat tells a removed member that its removal is committed. Once the member has
+    // that entry, and responds to this round or a later one, the leader stops sending to it (`knowsOfRemoval`).
     const { removedPeer } = progress
     if (removedPeer !== undefined && removedPeer.removedAt <= raft.state.commitIndex)
       removedPeer.round ??= raft.state.round
@@ -267,8 +269,9 @@ export function sendHeartbeats(raft: RaftContext): void {
 export function beginHeartbeatRound(raft: RaftContext): void {
   const { state, env, options } = raft
   state.round++
-  // Past commit indexes are kept to judge whether a learner has caught up.
+  // A distant learner always lags by a round trip, so it is compared with the commit index of an earlier heartbeat.
   rememberCommit(raft, followers(raft), state.heartbeatRounds.commitIndex)
+  // Reads begin rounds too, so `isAppendLost` needs to know which rounds were the last two heartbeats.
   state.heartbeatRounds = {
     previous: state.heartbeatRounds.latest,
     latest: state.round,
@@ -344,7 +347,7 @@ export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, r
   progress.round = Math.max(progress.round, round)
 }
 
-/** The consistency check (§5.3). Returns the rejection to send, or undefined if the logs match up to `prevLogIndex`. */
+/** The consistency check (§5.3). Returns a rejection, or undefined if the logs match up to `prevLogIndex`. */
 function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEntries): Rejection | undefined {
   const { state } = raft
   const localTerm = termAt(state, prevLogIndex)
@@ -450,9 +453,9 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
 
 /** Whether a successful response with this `matchIndex` shows that the follower has accepted the current probe. */
 function acceptsProbe(raft: RaftContext, follower: NodeId, progress: Progress, matchIndex: Index): boolean {
-  // While the probe is still queued on a slow link, the response may be to a heartbeat that has overtaken it. It is too
-  // early to return to the mode `replicate` then. Appends from before the probe may be queued too, and will be
-  // rejected. In that mode, each of those rejections would make the leader resend the whole window.
+  // While the probe is still queued on a slow link, the response may be to a heartbeat that has overtaken it. Older
+  // appends may then be queued too, and will be rejected. If the leader returned to the mode `replicate` now, each of
+  // those rejections would make it resend the whole window.
   const isOvertaken = progress.inflight.length > 0 && isInTransit(raft.env, follower)
   return matchIndex >= progress.nextIndex - 1 && !isOvertaken
 }

@@ -12,8 +12,8 @@ import { membersWithout } from '../upgrade/features.ts'
 import type { Report } from './tally.ts'
 
 /**
- * How many `ContentNote`s are kept of each member (see the class below). The replicated state keeps the digests for the
- * two newest indexes, and each may have a note. A member that restarts may send both its notes again, which makes four.
+ * The replicated state keeps a member's checksums (digests) for the two newest indexes, and a separate message (a note)
+ * may add to each. A member that restarts may send both its notes again, which makes four.
  */
 const notesPerMember = 4
 
@@ -53,6 +53,10 @@ export class LoggedReports {
     return this.machine.schedule.reports.map((digest) => this.reportOf(digest))
   }
 
+  /**
+   * Combines a digest with its note, if it needs one. In the result, a `content` of null means that the state has no
+   * such checksum, and undefined means that it has one whose value is unknown here.
+   */
   private reportOf({ member, index, sum, details }: Digest): Report {
     if (details !== undefined) return { member, index, sum, ...details }
 
@@ -62,11 +66,10 @@ export class LoggedReports {
     const note = this.notes.get(member)?.find((candidate) => candidate.index === index && candidate.sum === sum)
     if (note !== undefined) return { ...report, content: note.content, extra: note.extra }
 
-    // There is no note. If the member sends none, its state has no content checksum, which a report expresses as null.
     if (!this.expectsNoteFrom(member)) return { ...report, content: null }
 
-    // Otherwise the checksum is unknown, which is undefined. This member may have skipped the note by installing a
-    // snapshot, or the digest may date from before its author's upgrade.
+    // An expected note is missing. The local member may have skipped it by installing a snapshot, or the digest may
+    // date from before its author's upgrade.
     return { ...report, content: undefined }
   }
 
@@ -83,7 +86,7 @@ export class LoggedReports {
     if (hasExtraSums) return member.peersRespondTo('compare')
 
     // Otherwise a note would carry only `content`. A state has that checksum if it is a plain value, and its machine
-    // defines its own snapshot format.
+    // defines its own snapshot format. `membersWithout` lists the members whose release lacks a feature.
     const releaseHasNotes = !membersWithout('notes', member.status.membership).includes(author)
     return releaseHasNotes && storage instanceof PlainStorage && storage.hasSnapshotFormat
   }

@@ -1,10 +1,14 @@
 import type { Index } from '../../core/index.ts'
 
 /**
- * Remembers how many commands this member's snapshots contain. A saved database counts as a snapshot.
+ * Remembers how many commands this member's snapshots contain. Commands are numbered in the order of the log, so a
+ * snapshot with 70 commands has those up to number 70. A saved database counts as a snapshot.
  *
- * The machine takes a snapshot first, and the consensus engine later makes it the _restart point_. Between those two
- * steps, the snapshot is _pending_, and a restart may still replay its commands.
+ * `OutcomeGuard`, which keeps the outcomes of recent commands, asks two things: whether a wrong outcome is already in a
+ * snapshot, and which outcomes it can forget because no restart will replay their commands.
+ *
+ * The two differ, because the machine takes a snapshot first, and the consensus engine only later makes it the
+ * _restart point_, from which a restart replays the log. In between, the snapshot is _pending_.
  */
 export class SnapshotHistory {
   private commandsInNewest = 0
@@ -22,8 +26,8 @@ export class SnapshotHistory {
   }
 
   /**
-   * Takes the index of the engine's snapshot, if it has one, and removes the pending snapshots up to there. Returns the
-   * number of commands in the newest of them, or undefined if there was none.
+   * Returns the number of commands at the restart point if that has moved to a pending snapshot, and otherwise
+   * undefined. `restartIndex` is the log index of the engine's snapshot. The snapshots up to there stop being pending.
    */
   takeRestartPoint(restartIndex: Index | undefined): number | undefined {
     if (restartIndex === undefined) return undefined

@@ -17,9 +17,9 @@ export interface TransportLimits {
   readonly tick: Milliseconds
   /** How often an empty frame (a _probe_) is sent to measure the round trip to a peer, in ticks. */
   readonly probeTicks: number
-  /** Number of ticks without an acknowledgement after which an outgoing connection is reopened. */
+  /** Number of ticks without an acknowledgement after which an outgoing connection is reopened. By default, 3 s. */
   readonly unacknowledgedTicksMax: number
-  /** Number of silent ticks after which an incoming connection is closed. */
+  /** Number of silent ticks after which an incoming connection is closed. By default, 10 s. */
   readonly silentTicksMax: number
   /** Maximum number of connections that wait for a handshake. Beyond it, the oldest is closed. */
   readonly strangersMax: number
@@ -28,8 +28,9 @@ export interface TransportLimits {
    */
   readonly turnBytesMax: number
   /**
-   * How many bytes may be queued for one peer on each channel. Further frames are dropped. Votes and heartbeats use the
-   * channel `urgent`, log entries use `bulk`, and snapshots have their own.
+   * How many bytes may be queued for one peer on each channel. Further frames are dropped, but an empty queue accepts a
+   * frame of any size. Each channel is a separate connection: votes and heartbeats use `urgent`, log entries use
+   * `bulk`, and snapshots have their own.
    */
   readonly queueBytesMax: Readonly<Record<Channel, number>>
 }

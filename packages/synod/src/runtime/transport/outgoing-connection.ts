@@ -81,7 +81,7 @@ export class OutgoingConnection {
   // Watching the peer.
   /** Counts the bytes that were `sent` on this socket, and those that the peer has `acknowledged`. */
   private receipts = new ReceiptTracker()
-  /** Decides when to probe. Its `tickFor…` methods count one tick, and return true if that kind of probe is due. */
+  /** Decides when to probe. Each of its `tickFor…` methods counts a tick, and says whether such a probe is due. */
   private readonly probeSchedule: ProbeSchedule
 
   constructor(
@@ -174,8 +174,7 @@ export class OutgoingConnection {
     const { authentication } = this.context
     const problem = dialProblem(this.address, authentication?.tls)
     if (problem !== undefined) {
-      // 'at once' says when to log a warning. The next attempt waits for the backoff as usual.
-      this.reconnect(problem, 'at once')
+      this.reconnect(problem, /* warn */ 'at once')
       return
     }
 
@@ -207,7 +206,7 @@ export class OutgoingConnection {
   /** Checks the peer's certificate, if there is one, and starts the handshake. */
   private sendGreeting(socket: Socket, isSecure: boolean): void {
     if (isSecure) {
-      // This side chose whom to dial, so the peer has claimed no contact of its own.
+      // A peer that dials us states its name and addresses, its "contact". Here we have dialed, so it has stated none.
       const problem = this.context.authentication?.identityProblem(socket, { id: this.peer.id, contact: '' })
       if (problem !== undefined) {
         this.reconnect(`a different member is at this address: ${problem}`, 'at once')
@@ -224,6 +223,7 @@ export class OutgoingConnection {
     // peer can notice that it has lost data.
     const lastSeen = this.context.host.lastSeen(this.peer.id)
     const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
+    // `process` is a random ID for this start, by which the peer notices two processes that run as the same member.
     const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
     socket.write(encodeGreeting(greeting))
   }
@@ -252,7 +252,7 @@ export class OutgoingConnection {
       if (!(error instanceof Malformed)) throw error
       this.reconnect(
         `the process at this address is not a compatible Synod peer: ${error.message}`,
-        this.state === 'open' ? 'always' : 'at once',
+        /* warn */ this.state === 'open' ? 'always' : 'at once',
       )
     }
   }
@@ -299,7 +299,7 @@ export class OutgoingConnection {
   /** Only the urgent channel reports a refusal: otherwise the member, and its log, would get it three times. */
   private onRefused(refusal: Refusal): void {
     const isTemporary = refusal.code === 'busy'
-    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, isTemporary ? 'if it lasts' : 'at once')
+    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, /* warn */ isTemporary ? 'if it lasts' : 'at once')
     if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
   }
 
@@ -317,7 +317,7 @@ export class OutgoingConnection {
       const waited = receipts.unacknowledgedTicks * limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${receipts.outstanding} bytes unacknowledged)`,
-        'always',
+        /* warn */ 'always',
       )
       return
     }
@@ -327,6 +327,7 @@ export class OutgoingConnection {
     receipts.endTick()
   }
 
+  /** Sends a timed probe if one is due, which it can be only on the urgent channel. */
   private measureRoundTrip(): void {
     if (this.probeSchedule.tickForRoundTripProbe(this.probes)) this.sendRoundTripProbe()
   }
@@ -334,7 +335,7 @@ export class OutgoingConnection {
   private sendRoundTripProbe(): void {
     this.probeSchedule.roundTripProbeSent()
     this.sendProbe()
-    // A probe is identified by the offset at which it ends. Its time runs until a receipt covers that offset.
+    // If the probe ends at byte 500 of this socket's stream, it is timed until a receipt reports at least 500 bytes.
     this.probes.sent(this.receipts.sent)
   }
 
@@ -364,12 +365,13 @@ export class OutgoingConnection {
   }
 
   private recordRoundTrip(): void {
-    const took = this.probes.acknowledged(this.receipts.acknowledged)
-    if (took === undefined || this.channel !== 'urgent') return
+    // Undefined unless the receipt completes a timed probe.
+    const roundTripMs = this.probes.acknowledged(this.receipts.acknowledged)
+    if (roundTripMs === undefined || this.channel !== 'urgent') return
 
     // The traffic's counters are in seconds.
-    this.traffic.roundTrip.record(took / 1000)
-    this.traffic.lastRoundTrip = took / 1000
+    this.traffic.roundTrip.record(roundTripMs / 1000)
+    this.traffic.lastRoundTrip = roundTripMs / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
 
     // One long round trip may be an accident. If this one was such an outlier, measure again at once.

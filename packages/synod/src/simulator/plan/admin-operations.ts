@@ -7,6 +7,8 @@ import type { SimulatedNode } from '../simulated-node.ts'
 // Admin operations are an administrator's requests during a simulated run, such as membership changes. Plans and the
 // names of random streams call them "errands". `draws.for(purpose)` returns a separate random stream for each purpose.
 // The prefix "swarm" refers to swarm testing, in which each run has its own mix of operations and faults.
+//
+// A `Subject` is the system under test. Times are multiples of its `pace`, a time scale that is close to its timeouts.
 
 /** A node that an administrator adds, and when it is started. */
 export interface AddedNode {
@@ -44,11 +46,12 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   // The administration must not remove the `lasting` nodes.
   const lasting = drawLastingNodes(draws, nodes, lossy)
 
-  // The subject's `pace` is its time scale, which is close to its timeouts.
+  // With a pace of one second, each run has a mean interval of 2 to 15 seconds. `exponential` has a mean of 1.
   const meanInterval = pace * between(mix, 2, 15)
   const stream = draws.for('swarm: times of errands')
   const times: Milliseconds[] = []
-  // A third of the operations follow the previous one almost immediately, so that it may still be in progress.
+  // A third of the operations follow the previous one almost immediately, so that it may still be in progress. At that
+  // pace, half of those follow within 30 ms, and the others within 500 ms.
   const pause = (): Milliseconds => {
     const isImmediate = chance(stream, 1 / 3)
     if (!isImmediate) return exponential(stream) * meanInterval
@@ -90,7 +93,7 @@ function drawLastingNodes(draws: Draws, nodes: readonly NodeId[], lossy: readonl
   return order.slice(0, within(stream, countMin, reliable.length))
 }
 
-/** Generates the operations of one more client, which sends them to the added nodes that have started. */
+/** Generates the operations of one more client, the "guest". Each goes to a random added node that has started. */
 export function drawClientOfAddedNodes<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,

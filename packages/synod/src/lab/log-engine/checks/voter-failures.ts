@@ -32,7 +32,10 @@ export class VoterFailures<Simulated extends Inspected> {
   committed: Index = 0
   private readonly world: World<Simulated>
   private readonly cluster: InspectedCluster
-  /** For each machine, its number of disk syncs, and the highest log index that those can have stored. */
+  /**
+   * For each machine, its number of disk syncs, and an upper bound for the log index that those have stored. A machine
+   * whose bound is below `committed` certainly lacks committed entries.
+   */
   private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
   /** The highest index that any honest member has appended to its log. */
   private appended: Index = 0
@@ -42,7 +45,10 @@ export class VoterFailures<Simulated extends Inspected> {
     this.cluster = cluster
   }
 
-  /** The number of inspections within which a member must notice a change other than silence. */
+  /**
+   * The number of inspections within which a member must notice a change other than silence. With an election timeout
+   * of one second, it is 12 + 4.
+   */
   get inspectionsToNotice(): number {
     return timeoutsToNotice.other + transitMax / this.cluster.electionTimeout
   }
@@ -71,7 +77,8 @@ export class VoterFailures<Simulated extends Inspected> {
 
   /**
    * Returns how the voter `id` has failed, if `observer` has had enough time to notice, and so must no longer count it
-   * as a working voter. Otherwise returns undefined.
+   * as a working voter. Otherwise returns undefined. `facts` are those of this observer: `noteAndAge` records that a
+   * fact holds at this inspection, and returns its age.
    */
   failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
     const { member, life, syncs, received } = this.world.node(id)
@@ -79,12 +86,13 @@ export class VoterFailures<Simulated extends Inspected> {
     const isPeer = id !== observer
     if (isPeer) {
       // `received` counts a machine's messages from each peer. While the count stays the same, that peer is silent.
-      const framesHeard = this.world.node(observer).received.get(id)
-      const silentInspections = facts.noteAndAge(`${id} sent ${framesHeard}`)
+      const messagesFromVoter = this.world.node(observer).received.get(id)
+      const silentInspections = facts.noteAndAge(`${id} sent ${messagesFromVoter}`)
       if (silentInspections > timeoutsToNotice.silence) return 'is silent'
     }
 
-    // The remaining failures are visible only through the voter's own reports. A Byzantine voter may lie in those.
+    // The observer learns of the remaining failures only from the voter's own reports. A voter that is down (it has no
+    // `member`) sends none, and a Byzantine one may lie in them.
     if (member === undefined || this.cluster.liars.has(id)) return undefined
 
     // Each fact below contains a counter, so it stays true only while that counter is stuck. It ages only while the
