@@ -80,7 +80,7 @@ function nextStates(participant: BenOrState, input: Input): BenOrState[] {
 
 /**
  * Delivers the input. Who sent what does not matter, so the senders are assigned in order by `idAt`. With one decision
- * and three votes, the decision comes from a, and the votes from b, c and d.
+ * and four votes, the decision comes from a, and the votes from b, c, d and e.
  */
 function deliver(participant: BenOrState, input: Input, coin: Bit): HandlerResult {
   if (input.type === 'decisions') {

@@ -7,8 +7,8 @@
 //
 // - `settings.sender` is the commander, and `settings.faults` is this run's m.
 // - `state.place` is the algorithm's own state, inside the wrapper's.
-// - `lie` rewrites a loyal message so that it carries another order. Simple traitors do only that, while the `attacks`
-//   are coordinated strategies.
+// - `lie` rewrites a loyal message so that it carries another order. Simple traitors use it at random, each on its own,
+//   while the `attacks` are coordinated strategies.
 // - `situations` are coverage goals: things that should happen in at least some of the runs.
 
 import {

@@ -77,7 +77,6 @@ export function chainSubject<
       // report. Each starts as false: the run has not exercised it yet.
       for (const check of watchedChecks) stage.checks?.set(check, false)
 
-      // Create this run's own subject, and let it play the plan.
       const run = subjectFor(description, options, { plan, stage }, invariants).play(plan, stage)
       // If the run makes no progress, its report says this about each node.
       run.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)

@@ -9,8 +9,8 @@ import { producersKeepPromises } from './promise-checks.ts'
 //
 // - Each node votes for the producers that it wants. Such a vote is a `Choice`, and is numbered with `sequence`.
 // - The elected producers (the `schedule`) take turns, one time slot each. A _round_ is one turn of each of them.
-// - A branch has a _term_, which numbers the schedules that it has had. It also has a _proposed_ height, which more
-//   than two thirds of the producers have confirmed.
+// - A branch has a _term_, which is the height of the block that elected its schedule, or 0 for the initial schedule.
+//   It also has a _proposed_ height, which more than two thirds of the producers have confirmed.
 // - By signing a block, a producer takes a _lock_ on those two numbers. With the lock (2, 10), it builds only on a
 //   branch of a later term, or on one of term 2 whose proposed height is at least 10.
 // - A node's _head_ is the last block of its chain.

@@ -6,7 +6,7 @@ import type { SubjectDetails } from '../protocol-entry.ts'
  * Returns what the command line needs to know about a simulated log engine, such as Raft:
  *
  * - `settings` has a sample of every setting that a user may give a run. The user's settings are validated against the
- *   samples' names, types and signs. The samples are not defaults, so their exact values do not matter.
+ *   samples' names, types and signs. No run takes its values from the samples.
  * - `describe` turns a client's operation into text.
  *
  * `engineSettings` has the samples for the engine's own settings. This function adds those that all engines share.

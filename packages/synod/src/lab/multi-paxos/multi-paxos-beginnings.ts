@@ -120,7 +120,7 @@ const announcements: Words = [' receives ', '"proposals":[],"round":1,']
  * least one round of heartbeats.
  *
  * `fires` and `timeouts` name these timers: `election` starts a canvass, `heartbeat` makes a leader send heartbeats,
- * `lease` ends a follower's trust in a silent leader, and `learn` repeats a request for missed slots.
+ * `lease` ends a follower's trust in a silent leader, and `learn` allows a server to ask for missed slots again.
  */
 export const beginnings: readonly Beginning[] = [
   // --begin 1

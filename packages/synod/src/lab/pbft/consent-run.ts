@@ -32,7 +32,6 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   private readonly leaving = new Set<NodeId>()
   private readonly context: RunContext<StoreMember<Message, Durable>>
 
-  /** All arguments but `observers` are those of the base class. */
   constructor(
     tested: TestedEngine<Message, Durable, ObservedPbft>,
     plan: Plan,

@@ -64,8 +64,8 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   settledHeight: ({ applied: chain }) => chain.length - 1,
   // The simulator scales the durations of faults by a unit of time, the _pace_. Here the pace is one block interval.
   blocksAtPace: 1,
-  // Each miner's clock is this fraction of a block interval ahead of the previous miner's. With the default interval of
-  // 10 seconds, that is 3 seconds. Real miners' clocks also differ by seconds.
+  // Each miner's clock is this fraction of a block interval ahead of the previous miner's. A simulated run's default
+  // interval is 10 seconds, which makes that 3 seconds. Real miners' clocks also differ by seconds.
   clockDifference: 0.3,
 })
 

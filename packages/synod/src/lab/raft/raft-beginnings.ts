@@ -36,7 +36,7 @@ import { campaigns, commits, elected, gets, synced } from './raft-script-steps.t
 //
 // A server also sends messages to itself, such as its own vote, and the acknowledgement (`appended`) of its own entry.
 //
-// A follower that has heard from a leader ignores candidates until its `lease` timer fires.
+// With `checkQuorum`, a follower that has heard from a leader ignores candidates until its `lease` timer fires.
 //
 // `excluded` lists the events that the search then leaves out, to stay small:
 //

@@ -29,7 +29,7 @@ export class Administrator<Message, Durable> {
     this.checks = checks
   }
 
-  /** Submits an operation at a member. Unless that is down, `answer` gets `ok`, `rejected` or `unknown`. */
+  /** Submits an operation at a member. A response is `ok`, `rejected` or `unknown`. A node that is down gives none. */
   submit(id: NodeId, request: EngineAdminOperation, answer: (how: Answer) => void): void {
     const { member } = this.stage.world.node(id)
     if (member === undefined) return
