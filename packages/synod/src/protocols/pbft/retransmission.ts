@@ -249,7 +249,7 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
   if (from === env.self) return
 
   if (isVoter(state, from)) state.claims[from] = message.decided
-  // A status with a later view than ours says that its sender wants a view change.
+  // A status with a later view of our configuration counts as its sender's wish to leave our view.
   noteWantedView(pbft, message, from)
 
   // `answered` lists the peers to which we have already responded in this interval.

@@ -22,8 +22,9 @@ export function updateHead(node: Validator): void {
 function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
   for (;;) {
-    // `bestHead` is the fork choice: it prefers the branch with more stake behind it. It needs the block of the
-    // finalized checkpoint, which may not have arrived if an operator has supplied that checkpoint.
+    // `bestHead` is the fork choice: from the latest justified checkpoint, it follows the branch with the most stake
+    // behind it. It needs the block of the finalized checkpoint, which may not have arrived if an operator has supplied
+    // that checkpoint.
     const best = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
     if (best === chain.head) return
 

@@ -201,8 +201,8 @@ export class ProofOfStake
 
   /**
    * `state.slot` comes from the wall clock, which may be wrong. So the node also tracks a "confirmed" slot, one that
-   * has certainly begun (`clock.ts`). This advances it to the slot for which two thirds of the stake have signed
-   * something, and undoes whatever the node accepted while its clock was ahead.
+   * has certainly begun (`clock.ts`). This advances it as far as the node's own last vote or the signatures of two
+   * thirds of the stake show, and undoes whatever the node accepted while its clock was ahead.
    */
   private checkClock(): void {
     confirmBySignatures(this)

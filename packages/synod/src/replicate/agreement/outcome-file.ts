@@ -248,7 +248,7 @@ export class OutcomeFile {
 
   /** Called until `isDurable` is true: syncs the file, and repeats a write that failed. */
   maintain(): void {
-    // No sync may begin during another, or within a second of the last sync or failure.
+    // Unlike `flush`, this begins no sync during another, or within a second of the last sync or failure.
     if (!this.sync.mayBegin) return
 
     this.hasFailed = false

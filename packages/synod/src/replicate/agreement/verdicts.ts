@@ -43,7 +43,7 @@ export class Verdicts {
 
   private count(command: number, author: NodeId, vote: Verdict, voters: number): void {
     const entry = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
-    // The vote comes too late if there is already a verdict, or if this member has voted before.
+    // The vote is ignored if there is already a verdict, or if its author has voted before.
     if (typeof entry === 'string' || entry.votes.has(author)) return
 
     entry.votes.set(author, vote)

@@ -295,7 +295,7 @@ export class Proposer {
    * - `answer`: The command was applied, and has returned a result.
    * - `thrown`: The user's `apply` has thrown an error.
    * - `refused`: The command did not run, for example because its idempotency key was used for another command.
-   * - `forgotten`: The command was applied, but its result was too long to keep.
+   * - `forgotten`: The command was applied, but its result was not kept, for example because it was too long.
    */
   applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
     const { proposal } = numbered

@@ -71,7 +71,7 @@ export interface CheckContext {
  * result of the sender's `ownUseOf`. There are three steps:
  *
  * 1. Return early if the two members' code cannot be compared.
- * 2. Run the leader's schema on the _given_ input, which is the unvalidated one if the request has it.
+ * 2. If the request has the unvalidated input, run the leader's schema on it. Otherwise keep the sender's input.
  * 3. Compare what both members do with the fields (`compareFields`).
  */
 export function checkedCommand(request: Request, context: CheckContext): Eventually<CommandOperation> {

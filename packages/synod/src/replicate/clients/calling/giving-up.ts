@@ -46,7 +46,7 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
 
 /**
  * Counts a lost connection against a call. `losses` counts all such connections, and `lostLeaders` names the leaders
- * that may have been running the command. The dispatcher gives the call up at `lossesMax` or `lostLeadersMax` (2).
+ * that may have been running the command. The dispatcher gives the call up at `lossesMax` (5) or `lostLeadersMax` (2).
  */
 export function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status

@@ -137,8 +137,9 @@ export class Lane {
   }
 
   /**
-   * Whether another batch may be sent. The members refuse one that is `batchWindow` (16) or more ahead of the oldest in
-   * flight. So while batch 5 is in flight, 20 may be sent, but 21 must wait. The total length is limited too.
+   * Whether another batch may be sent. The members refuse a batch of commands that is `batchWindow` (16) or more ahead
+   * of the oldest in flight, and queries keep to the same limit. So while batch 5 is the oldest, 20 may be sent, but 21
+   * must wait. The total length is limited too.
    */
   private get hasCapacity(): boolean {
     return this.lastSequence + 1 < this.lowestInFlight + batchWindow && this.lengthInFlight < lengthInFlightMax

@@ -84,7 +84,6 @@ export class OverviewKeeper {
     const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= interval
 
     const areCommandsBlocked = commandLane.hasUnsent && !this.maySign(now)
-    // Do nothing if a refresh is already in flight, or if there is no reason for one.
     if (this.refreshCall !== undefined || !(isOld || areCommandsBlocked)) return
 
     this.refreshBeganAt = now
