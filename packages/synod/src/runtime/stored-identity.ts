@@ -26,8 +26,8 @@ export async function storedIdentity({
   // A member may vote only after the others have confirmed that they never knew it with another disk. Its `peers` file
   // records that. So a directory is unused if that file says "not confirmed", and no snapshot was restored into it.
   //
-  // Both reads may have returned an error, which the tests with `in` and `isError` rule out. After an error, or without
-  // a `peers` file, the directory counts as used. Opening it will then report what is wrong.
+  // A missing `peers` file proves nothing, so the directory then counts as used. It also does if one of the two reads
+  // has returned an error. Opening the directory will then report that error.
   const isUnconfirmed = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   const hasNoSnapshot = !isError(fileNames) && !fileNames.some((name) => name.startsWith('snapshot-'))
   const isUnused = isUnconfirmed && hasNoSnapshot

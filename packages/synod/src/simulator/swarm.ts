@@ -129,7 +129,6 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
     faults: byTime(faults.filter(({ type }) => isWanted(type) && toleratedTypes.includes(type))),
-    // The field `strikes` is absent in a run without any, and so is `bottlenecks` below.
     ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
     // A deviation is a fault of one single message. Only the shrinking of a failed plan adds any.

@@ -31,7 +31,7 @@ export interface Bookmark {
   readonly runningSum: number | null
   /**
    * Makes `sum` comparable across Node.js versions, which differ in how they hash a row with an empty blob.
-   * `sum + correction` is the same on all of them. It is never null: while `runningSum` is null, it is unknown too.
+   * `sum + correction` is the same on all of them. The correction is valid only while `runningSum` is not null.
    */
   readonly correction: number
 }

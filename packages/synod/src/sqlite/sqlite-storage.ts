@@ -68,8 +68,8 @@ export class SqliteStorage<Command, Result, Effect>
   /** The user's code for each supported version, oldest first. Version n has the schema of the first n migrations. */
   private readonly definitions: readonly Definition[]
   /**
-   * Which of Synod's newer behaviors the cluster has enabled. Those in `rules.command` apply to the running command,
-   * and are the same on all members.
+   * `rules.cluster` says which of Synod's newer behaviors the cluster has enabled. `rules.command` has the flags that
+   * the log records with the running command. Both are the same on all members while that command runs.
    */
   private readonly rules: RulesInForce
   private readonly medium: Medium

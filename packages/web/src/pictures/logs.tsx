@@ -26,14 +26,8 @@ const fullSizeRowsMax = 5
  * `lastLookAt` returns its last look. A look's `cells` are the last entries of the log, and `firstCell` is the number
  * of entries before them.
  *
- * A lesson introduces the picture's features one by one, and `shows` says whether to draw one:
- *
- *     next            marks for the leader's nextIndex
- *     timer           the election timers
- *     machine         a column with each member's state machine
- *     fields          the fields of a highlighted message
- *     disk            each member's memory and disk, in place of the logs
- *     copy-on-write   the leader's store and its snapshot, in place of the ring
+ * A lesson introduces the picture's features one by one, and `shows` says whether to draw one. `LogMark` and `LogPanel`
+ * in session/lesson.ts list them all. The panel `disk` replaces the logs, and `copy-on-write` replaces the ring.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props

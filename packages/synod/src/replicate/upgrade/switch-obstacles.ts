@@ -93,7 +93,6 @@ export class SwitchObstacles {
     return `the cluster cannot start at version ${version}: ${this.whyCannotStartAt(version)}`
   }
 
-  /** Tries the possible reasons in turn, and returns the first that applies. */
   private whyCannotStartAt(version: number): string {
     const membership = this.parts.member.status.committedMembership
 

@@ -85,8 +85,8 @@ export class VersionSwitch {
     this.obstacles.logDifferingLibraries()
     this.obstacles.logObstacle()
 
-    // Make one proposal at a time. An imminent raise of the cluster level goes first too, because the migration may
-    // need the newer rules.
+    // Make one proposal at a time. Also wait for an imminent raise of the cluster level, because the migration may need
+    // the newer rules.
     if (this.isProposing || levelRaiser.isImminent) return
 
     // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.

@@ -327,7 +327,7 @@ export class OutgoingConnection {
     receipts.endTick()
   }
 
-  /** Sends a timed probe if one is due, which it can be only on the urgent channel. */
+  /** Sends a round-trip probe if one is due. Only the urgent channel has such probes. */
   private measureRoundTrip(): void {
     if (this.probeSchedule.tickForRoundTripProbe(this.probes)) this.sendRoundTripProbe()
   }

@@ -125,7 +125,8 @@ class Outage<Simulated extends SimulatedNode> {
     this.service = service
     const { members, leader, spare } = service
 
-    // Each fault is meant for the leader or for a follower, and goes to the first such member that has no fault yet.
+    // Each fault is meant for the leader or for a follower. It goes to the first such member that has no fault yet, or
+    // to another member if there is none.
     const shuffledMembers = shuffled(context.world.draws.for('the minority'), members)
     this.faulty = assignFaults(context.faults.slice(0, spare), shuffledMembers, leader)
     this.healthy = shuffledMembers.filter((id) => !this.faulty.has(id))

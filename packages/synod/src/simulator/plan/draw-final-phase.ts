@@ -16,7 +16,7 @@ import type { SimulatedNode } from '../simulated-node.ts'
  * A run may end with an outage of a minority, or else with a slowdown of all disks, or with neither. A subject opts
  * into both with `outages`.
  *
- * A run without an outage normally gets a slowdown one time in four. It always gets one if the subject's
+ * Unless `slowDisk` is turned off, a run without an outage gets a slowdown one time in four, or always if the subject's
  * `needsSlowdown` returns true. That is for a subject of which only a few plans can test a slowdown at all.
  */
 export function drawFinalPhase<Simulated extends SimulatedNode, Node>(

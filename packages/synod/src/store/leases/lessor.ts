@@ -384,8 +384,8 @@ export class Lessor implements StoreObserver {
    */
   renewalAsked(id: bigint, question: bigint): void {
     this.respondLater(question, () => {
-      // If `renew` cannot acknowledge the renewal yet, this returns undefined, and `respondLater` proposes nothing. The
-      // response is then proposed once a checkpoint has recorded the renewal.
+      // If `renew` cannot acknowledge the renewal, this returns undefined, and `respondLater` proposes nothing. If the
+      // renewal only lacks a checkpoint, the response is proposed once that has recorded it.
       const seconds = this.renew(id)
       if (seconds === undefined) this.renewAfterCheckpoint(id, (recorded) => this.proposeResponse(question, recorded))
       return seconds

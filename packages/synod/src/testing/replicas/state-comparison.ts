@@ -10,7 +10,7 @@ interface MemberDigest {
 
 /**
  * Throws if two of these members have applied the same number of commands, but have different states. A member that has
- * applied no command is skipped: it may have no state yet.
+ * applied no command is skipped.
  */
 export function throwIfStatesDiffer(replicas: readonly (readonly [NodeId, Replica])[]): void {
   const digests: MemberDigest[] = replicas

@@ -12,7 +12,8 @@ import type { PictureProps } from '../picture.ts'
 type Entry = TreeEntry<Block, Branch>
 
 /**
- * Follows one block, the oldest in the picture after the genesis block, through the two stages of finality:
+ * Follows one block through the two stages of finality. It is the oldest of the longest chain's recent blocks, not
+ * counting the genesis block.
  *
  * 1. It is _proposed_ once more than two thirds of the producers have confirmed it.
  * 2. It is _irreversible_ once as many have shown that they know this, by making a block in which it is proposed.
