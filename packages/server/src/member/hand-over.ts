@@ -53,7 +53,7 @@ export async function handOver(
   const drainMsMax = Math.min(heartbeatInterval, graceMs / 10)
   if (needsSuccessor) await finishesWithin(drainMsMax, drained)
 
-  // Step 2. A member that needs no successor takes this step too, because it also answers the operations in flight.
+  // Step 2. A member that needs no successor makes this call too, since the call also answers the operations in flight.
   const remainingMs = Math.max(0, deadline - performance.now())
   await running.handOver(remainingMs, giveUp)
   if (!needsSuccessor) return
@@ -66,7 +66,7 @@ export async function handOver(
     await sleep(stayMs)
   }
 
-  // Step 4.
+  // Step 4. Log the outcome, with the likely cause if there is no successor.
   const hasSuccessor = member.status.leader !== undefined && !member.status.leading
   const wasGraceTooShort = transferMsMax > graceMs
   if (hasSuccessor) log.info('transferred leadership')

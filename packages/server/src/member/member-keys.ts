@@ -29,8 +29,9 @@ export function keysOf(
   const idInSettings = hasMoved(settings, identity) ? settings.self.node : self
   const privateKey = readSigningKey(signing, idInSettings)
 
-  // A cluster's ID is derived from its initial members, so compare the real ID with the one that the settings yield
-  // (`text`). If the members differ, the settings may list a key under the wrong ID, and their list is not used.
+  // The first half of a cluster's ID is derived from its initial members, even after a restore. So compare that half of
+  // the real ID and of the one that the settings yield (`text`). If they differ, the settings may list a key under the
+  // wrong ID, and their list is not used.
   const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
   const publicKeys = {
     ...(areIdsValid ? signing.publicKeys : {}),

@@ -121,11 +121,11 @@ export class FaultInjector {
 
     this.noteBeginning(record, label)
 
-    // The rest of this method runs in this order:
-    // 1. `kind.begin`, further down, starts the fault. It returns `removeCause`, the function that undoes it.
-    // 2. Later, `endFault` calls `removeCause`: when the duration is up, the world is healed, or the fault ends itself.
-    // 3. `markEffectsOver` records the end. Usually `endFault` calls it, but a fault that "lingers" does so itself.
-    //    When the replacement of a member is ended, for example, the new member still has to join.
+    // Three functions take a fault through its life:
+    // - `kind.begin`, further down, starts the fault. It returns `removeCause`, the function that undoes it.
+    // - `endFault` calls `removeCause` later: when the duration is up, the world is healed, or the fault ends itself.
+    // - `markEffectsOver` records the end. Usually `endFault` calls it, but a fault that "lingers" does so itself. When
+    //   the replacement of a member is ended, for example, the new member still has to join.
     const { target } = record
     const markEffectsOver = (): void => {
       record.end = loop.now

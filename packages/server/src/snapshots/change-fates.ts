@@ -59,7 +59,7 @@ export function decideFates(
     // First settle the fate of the key's previous change, which this one replaces:
     //
     // - It is obsolete if it is before the history, and had already been replaced at the time of the compaction.
-    // - Otherwise it stays. Only a current value is ever detached, so it now keeps its lease ID.
+    // - Otherwise, if it was detached, it gets its lease ID back, because only a current value is detached.
     const wasReplacedAtCompaction = modRevision <= compacted
     const isPreviousBeforeHistory = previous <= lastBeforeHistory
     if (wasReplacedAtCompaction && isPreviousBeforeHistory) fateByChange[previous] = fates.obsolete

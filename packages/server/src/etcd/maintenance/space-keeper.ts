@@ -57,9 +57,9 @@ export class SpaceKeeper {
   /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
   /**
-   * The store's size when this member last raised the alarm, or Infinity if it never has. A large write can raise the
-   * alarm while the store is well below its quota. If the alarm were cleared before the store has shrunk, the client's
-   * retry would only raise it again.
+   * The quota usage when this member last raised the alarm (the store's size, if memory was short), or Infinity if it
+   * never has. A large write can raise the alarm while the store is well below its quota. If the alarm were cleared
+   * before the usage has fallen, the client's retry would only raise it again.
    */
   private bytesAtAlarm = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */

@@ -81,7 +81,7 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
 
 /** Returns the hook that times the calls of one method, or undefined if that method is not timed. */
 function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
-  // `timed` is 'all' or 'sample', or undefined for a method that is slow by design, such as one that hashes a password.
+  // `timed` says whether 'all' calls of the method are timed, or only a 'sample'. If it is undefined, none are.
   // `hasRange` is set if the method's request names either one key or a range of keys.
   const { timed, hasRange = false } = rpc
   if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined

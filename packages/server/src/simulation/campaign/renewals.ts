@@ -14,7 +14,7 @@ import type { Trial } from './trial.ts'
 // there are two cases for its first renewal:
 //
 // - Before the second checkpoint, the log shows no idle time. The leader acknowledges the renewal at once.
-// - After it, the log shows idle time that the renewal has to undo. The leader first records it in a checkpoint.
+// - After it, the log shows idle time. The leader acknowledges the renewal only once a checkpoint has recorded it.
 
 /**
  * A new leader adds a grace period to each lease, which would hide a small error. Checkpoints are up to a tenth of the

@@ -50,8 +50,8 @@ export function recordWrite(invocation: Invocation<Client>): unknown {
   if (isWrite) history.writes.began(call, branches)
 
   // `begin` has added the call to the timeline, and `settle` adds its outcome. On success, it shows the text from
-  // `settleAndDescribe`, and on failure it calls its last argument. Both callbacks tell `writes.settled` which revision
-  // the write has created, where undefined means none.
+  // `settleAndDescribe`, and on failure it calls its last argument. If the outcome is known, the callback tells
+  // `writes.settled` which revision the write has created, where undefined means none.
   const settleAndDescribe = (result: StoreResult): Text => {
     history.writes.settled(call, hasWritten(result) ? result.revision : undefined)
     return resultText(result)

@@ -50,7 +50,7 @@ export class HeaderIndex {
     return true
   }
 
-  /** Finds a header for a caller that will add no child to it, so the map is not built. Without one, it scans. */
+  /** Finds a header for a caller that will add no child to it, so no map is built. Without a map, it scans. */
   find(hash: string): AcceptedHeader | undefined {
     if (this.byHash !== undefined) return this.byHash.get(hash)
 

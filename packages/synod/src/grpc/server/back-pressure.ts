@@ -119,7 +119,7 @@ export class BackPressure {
         return call.dataLength
       },
       waitsForClient: true,
-      // Despite its name, this label of the metrics stands for any call that has to wait for memory.
+      // Despite its name, this label of the metrics also counts requests that have to wait for memory.
       delayed: () => this.connection.countLimitHit('unsent_answers'),
       abort: () => {
         // A complete request, such as one that waits for a lock, has nothing more to send. It only loses its

@@ -18,8 +18,8 @@ import type { ServerContext } from './server-context.ts'
  * In addition, a large response must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
  * call does that through a _claim_, which also lets the budget see whether the call has stalled, and abort it.
  *
- * The connection's `sender` counts the queued bytes in `queuedBytes`. Its `unaryResponseBytes` is the part that
- * belongs to _unary_ calls, which have a single response instead of a stream.
+ * The connection's `sender` counts the queued bytes in `queuedBytes`, except for responses with a reservation. Its
+ * `unaryResponseBytes` is the part that belongs to complete responses of _unary_ (not streaming) calls.
  *
  * For the metrics, `countLimitHit` counts a delay as 'unsent_answers', and an ended call or connection as
  * 'unread_answers'.

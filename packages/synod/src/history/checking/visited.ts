@@ -3,8 +3,8 @@ import type { Meter } from '../limits.ts'
 import { mix } from './states.ts'
 import { WordArena } from './word-arena.ts'
 
-// The offsets of an entry's fields. See the layout below. Offset 0 has no constant: in both entries and sets, the plain
-// `chunk[offset]` is the address of the next set.
+// The offsets of an entry's fields. See the layout below. Offset 0 has no constant: the plain `chunk[offset]` is the
+// address of an entry's first set, or of the set that follows a set.
 const stateField = 1
 const lowField = 2
 const wordCountField = 3
