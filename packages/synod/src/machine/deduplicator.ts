@@ -20,8 +20,8 @@ interface DeduplicationHost {
   readonly rules: Rules
   /**
    * Called for a call that does not run, because it is refused or has a stored outcome. It counts the call as one more
-   * command, in the log entry at `index`, and normally returns the given outcome. The exception is a command that the
-   * members reject by a vote, which they hold when the user's code has thrown: it then returns that rejection.
+   * command, in the log entry at `index`, and normally returns the given outcome. If the command with that number is
+   * known to be rejected, from before a restart or by the members' vote, it returns that rejection instead.
    */
   conclude(index: Index, outcome: Outcome): Outcome
 }

@@ -53,7 +53,7 @@ export class MachineState {
   clock = 0
   /** The cluster level, which selects `rules`. */
   level = 0
-  /** A member opens a _session_ at each start. It keeps the outcomes of that member's commands, for retries. */
+  /** After each start, a member's first command opens a _session_, which keeps its commands' outcomes for retries. */
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
   effects: Map<number, unknown> = new Map()
@@ -160,8 +160,8 @@ export class MachineState {
    * Performs the next operation of a log entry, and returns its outcome if it has one for its caller. Throws a
    * `StorageFailure` if this member must halt.
    *
-   * All members must apply and reject the same commands. So if a command throws, the _guard_ has them vote on its
-   * outcome, and this method throws `Postponed` while that vote is pending.
+   * A command that throws is normally rejected at once. But during a replay, this member's previous code may have
+   * applied it. The _guard_ then waits for the other members' votes on its outcome, and this method throws `Postponed`.
    */
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {

@@ -394,7 +394,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   backup(scratch?: string): SnapshotSource {
     const overrides = {
       sessions: [],
-      // The new members first compare their states after the next command.
+      // Drop the old members' reports, and restart the schedule at the next command.
       digests: { next: this.state.commands + 1, reports: [] },
       // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),

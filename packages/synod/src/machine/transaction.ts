@@ -25,7 +25,7 @@ export interface TransactionHost {
  * `MachineState` adds them to the state only if the command is committed.
  */
 export class Transaction implements Place {
-  /** The index of the log entry that holds the command, or 0 if the leader runs it before it is in the log. */
+  /** The index of the log entry that holds the command. It is 0 if there is none, as when the leader runs it first. */
   readonly index: Index
   /** The version of the user's machine that runs it. Version 0 is a machine that declares no version. */
   readonly version: number

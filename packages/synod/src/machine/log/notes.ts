@@ -54,11 +54,11 @@ export interface ContentNote {
   readonly type: 'content'
   /** The log index at which the digest was taken. Together with `sum`, it identifies the digest. */
   readonly index: Index
-  /** The digest's main checksum, which is that of the state's snapshot. */
+  /** The digest's main checksum. */
   readonly sum: number
   /**
-   * With some storages, such as SQLite, equal states can have different snapshots. This second checksum covers only
-   * the content. It is null if the state has none.
+   * With SQLite, or with a machine's own `snapshot` function, equal states can have different values of `sum`. This
+   * second checksum depends only on the content. It is null if it could not be computed.
    */
   readonly content: number | null
   /** Checksums of the parts of the state that `sum` omits. */

@@ -18,8 +18,8 @@ const preferIncrementsFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
 /**
- * The maximum number of files in one snapshot, which is limited because startup opens them all. A store that only grows
- * rarely gets there: at one file per `incrementShare` of its size, it adds about 23 files each time that it doubles.
+ * The maximum number of files in one snapshot, which is limited because startup opens them all. While a growing store
+ * gets one file per `incrementShare` of its size, it adds about 23 files each time that it doubles.
  */
 const filesMax = 256
 /** Peers can fetch only whole snapshots. After a peer has asked, all are whole for this long, in case it asks again. */

@@ -138,7 +138,7 @@ export class SnapshotTaker {
    */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
-    // `increments` can list the machine's changes `since` an earlier version. It is undefined if the machine cannot.
+    // `increments` lists the machine's changes `since` an earlier version. It is undefined if snapshots must be whole.
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
       // `stored.index` is the last log entry that the machine's own files include.

@@ -11,7 +11,7 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // replaces the current schedule with the `next` one that they have elected.
 //
 // A producer's block also confirms earlier blocks. A block is "proposed" once a quorum (over two thirds) of the
-// producers has confirmed it. Three types describe the state after a block, and each extends the one before:
+// producers has confirmed it. Three types describe the state after a block, and each includes the one before:
 //
 // - An `Agreement` has the confirmations, and the highest proposed height.
 // - An `Office` adds the current and the next schedule.

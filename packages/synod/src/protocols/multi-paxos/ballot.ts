@@ -14,7 +14,7 @@ export const noBallot: Ballot = { round: 0, id: '' }
  * 2. The candidate campaigns at most this far above the round that a quorum has supported.
  *
  * This helps a member that has lost journal records, and has forgotten its promise. If the highest promise in a quorum
- * is in round 7, the forgotten one cannot be beyond round 207.
+ * is in round 7, no candidate of an ordinary election can have been beyond round 207.
  */
 export const roundStepMax = 100
 

@@ -130,9 +130,9 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // which lacks the slots up to `compacted`, because a snapshot has replaced them.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // Rounds may grow only in steps of `roundStepMax` (100). A member supports a round at most that far above the promise
-  // on its disk, and a candidate goes at most that far beyond the supported round. So a member under repair can ask a
-  // quorum for their rounds, and then knows how high its forgotten promise can have been.
+  // A member supports a round at most `roundStepMax` (100) above the promise on its disk, and a candidate goes at most
+  // that far beyond the supported round. So a member under repair can ask a quorum for their rounds, and then knows how
+  // high its forgotten promise to a candidate can have been.
   //
   // For example, a member that has promised round 5 is asked to support round 2,000. It first records a promise for the
   // lowest ballot of round 1,999, which belongs to no candidate. A recovery election (`isRecoveryTerm`) needs no such

@@ -114,8 +114,8 @@ export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.claimed < state.decided) record(paxos, { type: 'hard', ...hardState(state) })
 
-  // The response acknowledges no new slots, and only reports `decided`. Its `round` is the number of the leader's
-  // current heartbeat, and is unrelated to the ballot.
+  // The response acknowledges no new slots, and only reports `decided`. Its `round` counts the leader's heartbeats and
+  // batches of reads, and is unrelated to the ballot.
   const { role, promised: ballot, decided, round } = state
   if (role === 'leader') env.send(env.self, { type: 'accepted', ballot, slots: [], decided, round })
 }
