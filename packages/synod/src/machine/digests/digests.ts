@@ -8,14 +8,14 @@ import { extraSumsDiffer, type ExtraSums } from './extra-sums.ts'
 import type { Digest } from '../log/operations.ts'
 
 /**
- * A digest that this member has computed. It inherits the `index` of the log entry, and the checksum (`sum`) and
- * `length` of the state's snapshot.
+ * A digest that this member has computed. It inherits the `index` of the log entry, and the main checksum, `sum`. For a
+ * plain state, that is the checksum of its snapshot, whose size is `length`. Collections and SQLite keep a checksum of
+ * their rows up to date instead, and report a `length` of 0.
  */
 export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
   /**
-   * With a machine's own `snapshot` function, or with SQLite, two equal states can have different snapshots, and so
-   * different values of `sum`. Such a state has this second checksum, of its content, which does not depend on the
-   * snapshot's format. It is null if it could not be computed.
+   * With a machine's own `snapshot` function, or with SQLite, two equal states can have different values of `sum`. Such
+   * a state has this second checksum, which depends only on its content. It is null if it could not be computed.
    */
   readonly content?: number | null
   /** Checksums of the parts of the state that `sum` omits. Only some storages have them. */
@@ -24,7 +24,7 @@ export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
 
 /** The checksums of one state. */
 export interface Sums {
-  /** Of its snapshot. */
+  /** The main checksum. */
   readonly sum: number
   /** Of its content. */
   readonly content?: number | null | undefined
@@ -32,7 +32,7 @@ export interface Sums {
   readonly extra?: ExtraSums | undefined
 }
 
-/** Two states are equal if their snapshots or their contents are, and no extra checksum differs. */
+/** Two states are equal if their main checksums or their contents are, and no extra checksum differs. */
 export function isSame(a: Sums, b: Sums): boolean {
   if (extraSumsDiffer(a.extra, b.extra)) return false
   return a.sum === b.sum || (typeof a.content === 'number' && a.content === b.content)
