@@ -9,7 +9,10 @@ const certainPart = 0.9
  */
 export class LeaseClock {
   readonly memory: SharedArrayBuffer
-  /** Returns the holder's time in nanoseconds. Another thread must not use its own, which may have another origin. */
+  /**
+   * Returns the holder's time in nanoseconds. The renewing thread's own clock may have another origin, so that thread
+   * passes in an estimate, which `HolderTime` computes from clock readings that the holder sends it.
+   */
   readonly now: () => bigint
   /** One element, in `memory`: the time until which the lease is valid, in nanoseconds. */
   private readonly end: BigInt64Array

@@ -3,7 +3,8 @@ import type { unlistedMessages } from './unlisted-messages.ts'
 
 // The TypeScript types of the protobuf messages, derived from the tables in schema.ts. There, a field is
 // `name: [number, type, oneof?]`. For example, `{ TTL: [1, 'int64'], keys: [2, 'bytes[]'] }` is decoded as
-// `{ ttl: number; keys: readonly Uint8Array[] }`.
+// `{ ttl: number; keys: readonly Uint8Array[] }`. A name is converted from snake_case to camelCase, unless
+// `renamedFields` lists another name for it, as it does for `TTL`.
 
 type Schema = typeof messages & typeof unlistedMessages
 

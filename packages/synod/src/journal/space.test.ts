@@ -16,7 +16,7 @@ describe('a journal that needs more space', () => {
     { what: 'a checkpoint', filler: 7000, size: 100 },
     { what: 'a flush', filler: 0, size: 20_000 },
     { what: 'both', filler: 20_000, size: 40_000 },
-  ])('makes a larger segment when $what does not fit into one', ({ filler, size }) => {
+  ])('keeps all records when $what does not fit into a segment of the usual size', ({ filler, size }) => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
@@ -64,7 +64,8 @@ describe('a journal that needs more space', () => {
     bench.formatted()
     const { journal } = bench.opened()
 
-    // These records reach the second segment, so the journal tries to prepare a third, and fails.
+    // A segment has 8 KiB for records, between the two copies of its head, and each record takes over 140 bytes. So 70
+    // records reach the second segment. The journal then tries to prepare a third, and fails.
     write(bench, journal, 1, 70)
     expect(bench.rooms).toEqual(['low'])
     expect(bench.failures).toEqual([])

@@ -1,5 +1,9 @@
 import type { CheckedResult } from './declared/checked-result.ts'
 
+// For a correct machine, `CheckedResult` is `unknown`, so the return type of `apply` below is just `Result`. For a
+// mistake, such as a misspelled field of the state, it is a type that no result has, and the compiler reports an error.
+// `NoInfer` keeps this check from taking part in the inference of `State` and `Result`.
+
 /**
  * A state machine for `replicate`. All members apply the same commands in the same order, so `initial` and `apply` must
  * be deterministic: they must not use I/O or variables of their process. `apply` must return a new state, and must not

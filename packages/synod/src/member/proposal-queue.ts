@@ -184,7 +184,8 @@ export class ProposalQueue<Context> {
   private takeRuns(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
     const isShedding = this.shedding.isActive(now)
     const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) => {
-      // Dropping a write whose client still waits helps only if the writes behind it can fill the command instead.
+      // `bytesBehind` is the total size of the operations that are queued after this one. Dropping a write whose client
+      // still waits helps only if those can fill the command instead.
       const mayShed = isShedding && bytesBehind >= bytesMax
       return this.reasonToDrop(context, now - arrival, mayShed)
     }
@@ -241,8 +242,8 @@ export class ProposalQueue<Context> {
   /** Returns undefined if the operation should stay. The result can be `predictedLate` only if `mayShed` is true. */
   private reasonToDrop(context: Context, waited: Milliseconds, mayShed: boolean): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
-    // While disks are slow, the request timeout is extended by `extraPatience`. That is costly to compute, so it is
-    // read only once the plain timeout has passed.
+    // The option `patience` is the request timeout. While disks are slow, it is extended by `extraPatience`. That is
+    // costly to compute, so it is read only once the plain timeout has passed.
     const requestTimeout = options.proposals.patience
     const overdue = waited - requestTimeout
     if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'pastRequestTimeout'

@@ -3,8 +3,11 @@ import { isSegmentFileName, segmentFileName, type Journal, type Scan } from '../
 import type { Admission } from './admission.ts'
 import { waitFor, waitOrThrow, type Task } from '../member/disk/task.ts'
 
-// Reads a participant's journal at startup. Besides the protocol's records, a journal has _checkpoints_, with which it
-// begins each of its files (segments) and each run. A participant has nothing to put there, so they are `undefined`.
+// Reads a participant's journal at startup. A _participant_ is the small counterpart of a cluster member. It runs a
+// protocol that has no state machine or clients, such as single-decree Paxos or a blockchain.
+//
+// Besides the protocol's records, a journal has _checkpoints_, with which it begins each of its files (segments) and
+// each run. A participant has nothing to put there. So in `Durable | undefined`, `undefined` stands for a checkpoint.
 
 /**
  * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the callback
@@ -17,7 +20,7 @@ export function* readJournal<Durable>(
 ): Task<Durable[] | Halt> {
   const names = yield* waitOrThrow<readonly string[]>((done) => disk.list(done))
   const hasJournal = names.some(isSegmentFileName)
-  // The admission checks that the directory is intact, and belongs to this participant.
+  // The admission checks that the directory is intact, and belongs to this participant. If so, it gives no `Halt`.
   const refused = yield* waitFor<Halt | undefined>((done) => admission.open(hasJournal, done))
   if (refused !== undefined) return refused
 
@@ -32,6 +35,7 @@ export function* readJournal<Durable>(
   if (isError(scan)) return { code: 'corrupt', message: scan.message, cause: scan }
 
   const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
+  // `recordsOf` returns no list at all if the journal has a hole.
   return recordsOf(scan) ?? { code: 'corrupt', message }
 }
 

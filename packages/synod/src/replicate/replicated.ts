@@ -382,6 +382,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     return this.close()
   }
 
+  // Synod does not call the next three methods. They remain because they appeared in released type declarations.
+  // `advance` sends the queued proposals, and rejects overdue ones. `halted` tells the replica that its member serves
+  // no more calls, and `stopped` that the member has released its directory and its port.
+
   /** @deprecated Internal, with no public replacement. */
   advance(): void {
     this.replica.proposer.advance()

@@ -44,7 +44,8 @@ export function checkNotEdited(migrations: readonly string[], stored: readonly n
 
 /**
  * Runs the migrations, except the first `doneCount`. `inputs` has the time and the random numbers that their SQL sees.
- * Returns a checksum of the rows that they have written.
+ * Returns a checksum of the rows that they have written. Members compare it to detect that a migration had different
+ * results on them.
  */
 export function runMigrations(
   connection: Connection,
@@ -62,7 +63,7 @@ export function runMigrations(
       if (error instanceof StorageFailure || !isError(error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
-    // Unlike `rowsSum`, `connection.checksum` covers the whole database, and members compare it. Add the fingerprint,
+    // Members also compare `connection.checksum`, which is not limited to the migrations' rows. Add the fingerprint,
     // so that it differs between members that have run different migrations, even if all their rows are equal.
     connection.checksum.add(fingerprintOf(sql))
   }
@@ -80,7 +81,8 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   writeBookmark(connection.db, emptyBookmark)
 
   // Runs the migrations with the indexes from `from` to before `to`. Each has its own inputs, so each needs its own
-  // call. For index 2, that call gets the first three migrations, and is told that two of them are done.
+  // call. For index 2, that call gets the first three migrations, and is told that two of them are done. As in a new
+  // cluster, the number of migrations that are done is also the seed of the next one's random numbers.
   const runRange = (from: number, to: number): void => {
     for (let doneCount = from; doneCount < to; doneCount++)
       runMigrations(connection, migrations.slice(0, doneCount + 1), doneCount, initialInputs(doneCount))

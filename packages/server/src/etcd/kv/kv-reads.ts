@@ -26,7 +26,8 @@ export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
   const refused = checkRange(request)
   if (refused !== undefined) return refuse(call, refused)
 
-  // `readForRange` may wait until this member's store is recent enough, and the keys are views into `message`.
+  // `readForRange` reads `request` at once, but may delay its callback until this member's store is recent enough. The
+  // keys in `request` are views into `message`, so the callback gets a copy.
   const requestCopy = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() }
   readForRange(etcd.member, call, request, () => answerRange(etcd, call, requestCopy))
 }
@@ -50,7 +51,8 @@ function answerSingleKey(etcd: Parts, call: Unary, request: RangeRequest, retry:
 
   if (!reserve(etcd, call, encodedBytes(result.kvs), retry)) return
 
-  // A `LongResponse` sends a large value without copying it.
+  // A `LongResponse` sends a large value without copying it. 'read' says that the request has changed nothing, so a
+  // failure is reported as a rejection, and not as an unknown outcome.
   if (isLarge(result)) return new LongResponse(etcd, call).send(result, 'read')
 
   // A small result is encoded at once. `begin` returns the writer, and `finish` the complete response.

@@ -18,6 +18,7 @@ export function* readUpToLimit(store: Store, request: RangeRequest): Steps<Range
       deferred.pairs = pairs
     },
   }
+  // The store fails a read that has more than `pairsMax` pairs. Here, only the request's own limit applies.
   const pairsMax = Infinity
   const result = yield* store.readInSteps(request, pairsMax, lateReader, pace)
   assert(result.type !== 'txn', 'a range has the result of a range')
@@ -28,6 +29,7 @@ export function* readUpToLimit(store: Store, request: RangeRequest): Steps<Range
   const steps = deferred.pairs.read(kvs, pace)
   let step = steps.next()
   while (step.done !== true) {
+    // This result keeps the placeholders `count: 0` and `more: false`. `RangeStream` counts in a separate read.
     if (request.limit > 0 && kvs.length === request.limit) return { ...result, kvs }
     yield
     step = steps.next()

@@ -53,6 +53,8 @@ export function terminate(process: Process): void {
 
   terminated.add(process)
   if (eventsOf(process).listenerCount('SIGTERM') === 0) {
+    // The caller, `Machine.terminate`, restarts the program when its fault ends. So this needs no call of `end`, which
+    // schedules a restart of its own.
     process.kill()
     return
   }

@@ -26,7 +26,7 @@ function threadOf(onTask: string, signals = new Int32Array(new SharedArrayBuffer
 }
 
 test('a thread that produces events may run longer than the timeout', async () => {
-  // Two shared flags control the thread. It resets the first one after each heartbeat.
+  // The indexes in `signals` of two flags that control the thread. It resets the first flag after each heartbeat.
   const wantsBeat = 0
   const wantsReply = 1
   const signals = new Int32Array(new SharedArrayBuffer(8))

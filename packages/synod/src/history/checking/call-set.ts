@@ -1,6 +1,7 @@
 /**
  * A bit set of call numbers, with 32 in each word. A search places calls roughly in order, so a typical set looks like
- * `full, full, mixed, mixed, empty, empty`. `low` and `high` delimit the mixed words, which alone need to be stored.
+ * `full, full, mixed, mixed, empty, empty`. This class holds all the words, and `low` and `high` delimit the mixed
+ * ones. `Visited`, which remembers the sets that the search has reached, uses those bounds to store only that part.
  */
 export class CallSet {
   readonly words: Int32Array

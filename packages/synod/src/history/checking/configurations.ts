@@ -53,7 +53,10 @@ interface Placed {
 /** Stands for a state's ID where none is needed. Real IDs are never negative. */
 export const noState = -1
 
-/** A call in flight that is not placed, with the results that it could have returned without changing the state. */
+/**
+ * A call in flight that is not placed. Its `tokens` stand for the points at which it could have taken effect without
+ * changing the state. As with any `Token`, each is the ID of the result at that point, or of the state.
+ */
 interface Idle {
   readonly id: number
   readonly tokens: readonly Token[]

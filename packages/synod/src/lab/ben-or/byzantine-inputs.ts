@@ -4,6 +4,7 @@ import { f, ids, votesNeeded, type ByzantineBounds, type State } from './byzanti
 
 // Lists what an honest participant may receive in one step of the model of Ben-Or's Byzantine algorithm. The model has
 // six participants (`ids`), and tolerates `f` = 1 Byzantine one, or _liar_. Each waits for `votesNeeded` = 5 votes.
+// The actual number of liars is the bound `liars`. A test sets it above `f`, to show that agreement then fails.
 //
 // A round has two _exchanges_ of votes: reports of 0 or 1, and then proposals, which may also be '?'. A step delivers a
 // whole exchange, made up of honest votes and of any votes from the liars. The senders do not matter, so only the

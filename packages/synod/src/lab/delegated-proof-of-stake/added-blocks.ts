@@ -4,7 +4,7 @@
 //   height.
 // - `tree.arrivals` counts the blocks that have been added to the tree.
 // - `applied` lists the blocks of the node's current chain, oldest first.
-// - `open` lists the IDs of the blocks that are not final yet, on all branches.
+// - `open` lists the IDs of the blocks that are not final yet, on all branches, parents first.
 
 import type { BlockId } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
@@ -27,7 +27,8 @@ export function trackNewBlocks(): (node: Node) => readonly Entry[] {
     arrivalsAtLastCall.set(id, tree.arrivals)
 
     // Looking at `open` is not enough, because a block can become final in the very event in which it arrives. So the
-    // unseen end of the node's chain is included too.
+    // unseen end of the node's chain is included too. No block is returned before its ancestors, whichever node it came
+    // from, so the chain has no unseen block before its last seen one.
     const firstUnseenIndex = applied.findLastIndex((block) => seen.has(block.id)) + 1
     const candidateIds = new Set([...applied.slice(firstUnseenIndex).map((block) => block.id), ...open])
     const unseenIds = [...candidateIds].filter((blockId) => !seen.has(blockId))

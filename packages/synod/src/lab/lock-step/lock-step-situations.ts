@@ -22,6 +22,7 @@ export function lockStepSituations<State, Message>(
     state.heard.some(({ from, round, message }) => forgeries.flawOf(from, round, message) === flaw)
 
   const shared = [
+    // A traitor never reports a decision (see lock-step-nodes.ts), so only honest nodes are counted here.
     whenever<Node>(
       'two honest nodes decide',
       (_, nodes) => nodes.filter(({ decided }) => decided.length > 0).length > 1,

@@ -31,8 +31,11 @@ import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOf } from './plain-encoding.ts'
 
 /**
- * The first byte of an operation. A timed command has a time, and an identified one has an idempotency key or a client.
- * A digest is a checksum of a member's state.
+ * An operation's _kind_ is its first byte. It is unrelated to a machine's kind, a text that only `reservedKinds` and
+ * the field `kind` of an `upgrade` hold here.
+ *
+ * A timed command has a time, and an identified one has an idempotency key or a client. A digest is a checksum of a
+ * member's state.
  */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 

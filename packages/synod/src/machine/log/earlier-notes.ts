@@ -1,11 +1,18 @@
 /**
  * Writes and parses the JSON form of two kinds of log operations:
  *
- * - _notes_, which are messages that members send each other through the log, such as votes
+ * - _notes_, which are messages that members send each other through the log
  * - _inputs_, which begin every entry, and have the time and the random seed for its commands
  *
- * This form is used as long as the cluster may have members of a release before 0.2.0 (cluster levels 0 and 1).
- * earlier-encoding.ts then puts the text into a dummy command.
+ * notes.ts defines the four types of note:
+ *
+ * - `votes` says which commands a member has rejected, and which it has applied.
+ * - `clock` asks the voters for their wall clocks, or responds to that request.
+ * - `compare` asks all members for a checksum of their state.
+ * - `content` adds further checksums to one that a member has reported.
+ *
+ * The _cluster level_ rises once all members run a newer release. The JSON form is used at levels 0 and 1, where the
+ * cluster may still have members of a release before 0.2.0. earlier-encoding.ts puts the text into a dummy command.
  *
  * @module
  */
@@ -22,8 +29,8 @@ const nothing: JsonOperation = { type: 'nothing' }
 export function noteText(operation: JsonOperation): string {
   if (operation.type !== 'compare') return JSON.stringify(operation)
 
-  // A `compare` note asks all members for a checksum of their state. It is the only one whose JSON form has other
-  // fields than the operation: `resetsSum` is named `reset`, and `isUrgent` does not exist.
+  // `compare` is the only note whose JSON form has other fields than the operation: `resetsSum` is named `reset`, and
+  // `isUrgent` does not exist.
   return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
 }
 

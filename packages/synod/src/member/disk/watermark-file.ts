@@ -25,7 +25,9 @@ export interface StoredWatermarks {
   /** Identifies this directory's journal. It is the random seed of the journal's first segment file. */
   readonly journalSeed: number
   /**
-   * Set once the directory is found to be reverted. It stays set until a later start has noted the loss in the journal.
+   * Set once the directory is found to be reverted. At the next start, `expectedPosition` is then Infinity, so the
+   * journal is read as having lost its end, and ends with a hole. That hole records the loss from then on, so
+   * `historyBefore` clears this flag.
    */
   readonly isReverted: boolean
   /**

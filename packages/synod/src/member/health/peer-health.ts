@@ -118,6 +118,9 @@ export class PeerHealth {
   /**
    * Whether each of the two members reports the other as silent. One report is not enough: if `b` has just restarted,
    * the latest report from `a` may still list it as silent.
+   *
+   * Unlike `reportOf`, this does not check that `a` and `b` still respond to this member. The callers have already left
+   * out the unreachable members.
    */
   arePartitioned(a: NodeId, b: NodeId): boolean {
     return this.reports.get(a)?.silent.includes(b) === true && this.reports.get(b)?.silent.includes(a) === true

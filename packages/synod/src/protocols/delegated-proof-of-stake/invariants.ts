@@ -20,6 +20,9 @@ export type DelegatedProofOfStakeNode = WatchedChain<DelegatedProofOfStakeState>
  * their election, and then by that height. When a producer signs a block, it promises never to follow a branch with a
  * lower lock than that block's branch has.
  *
+ * So in this invariant's name, a "higher" proposed block is one with a higher lock: a later election counts before the
+ * height. The message of a violation shows only the heights of the two locks.
+ *
  * Breaking this promise is the first step toward two irreversible branches. It is checked separately, because the
  * remaining steps need a long series of faults, which random runs rarely reach.
  */

@@ -265,8 +265,10 @@ function writeExecuted(executed: ExecutedState, out: Writer): void {
   // The number of the current set of voters, and the checkpoint at which it took over.
   out.u53(configuration)
   writeStable(since, out)
-  // A scheduled change of voters, and how far an idle primary must order null requests for a membership change.
+  // A scheduled change of voters.
   writeOptional(next, writeNextVoters, out)
+  // The sequence number of the checkpoint that a membership change waits for. If there are too few requests to reach
+  // it, the primary fills the remaining sequence numbers with no-ops.
   out.u53(filled)
 }
 

@@ -11,9 +11,10 @@ export type ProofOfStakeNode = WatchedChain<ProofOfStakeState>
  * Accountable safety (Buterin and Griffith, theorem 1). Nodes finalize conflicting blocks only if enough stake has
  * either broken the rules, and can be confiscated ("slashed"), or has been lost for not voting ("leaked").
  *
- * `isExplained` tests for "enough": 3 * guilty + 2 * leaked >= total. Each of the two branches needs votes from two
- * thirds of the stake that has not leaked there, which adds up to 2/3 * (2 * total - leaked). Only the guilty vote on
- * both, so at most total + guilty is available. Rearranging gives the test. Without a leak, a third must be guilty.
+ * `isExplained` tests for "enough": 3 * guilty + 2 * leaked >= total, where `leaked` is the sum of the leaks on the two
+ * branches. Each branch needs votes from two thirds of the stake that has not leaked there, which adds up to
+ * 2/3 * (2 * total - leaked). Only the guilty vote on both, so at most total + guilty is available. Rearranging gives
+ * the test. Without a leak, a third must be guilty.
  */
 function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStakeNode> {
   return {

@@ -71,7 +71,10 @@ export class PerformCalls {
     if (this.parts.member.now() >= this.placesHeldUntil) this.heldPlaces = 0
   }
 
-  /** Fails and aborts the calls that have exceeded their timeout. */
+  /**
+   * Fails and aborts the calls that have exceeded their timeout. Their places become free a moment later: `fail` ends
+   * the wait in `Effects.performOne`, which then calls `delete`.
+   */
   expire(): void {
     const { member, timeout } = this.parts
     for (const call of this.calls.values()) {

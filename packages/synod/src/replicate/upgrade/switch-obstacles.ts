@@ -24,6 +24,9 @@ export type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migrati
  * Each member _advertises_ in the membership which versions its code has. A _blocker_ is a member that prevents the
  * switch, normally a voter whose code lacks the version. _Dialects_ are versions of the machine's library, such as
  * SQLite, that are known to behave differently.
+ *
+ * `status.membership` is the newest membership, which `SwitchConditions` checks. `VersionSwitch` requires that
+ * `status.committedMembership` allows the switch too. The two differ only while a membership change is uncommitted.
  */
 export class SwitchObstacles {
   /** The owner sets this once a migration has failed. */
@@ -102,8 +105,9 @@ export class SwitchObstacles {
     const { migrationMismatch } = this.conditions
     if (migrationMismatch !== undefined) return migrationMismatch
 
-    // A machine's _kind_ says how it stores its state, such as `sqlite`. If a majority has the version (`maySwitch`),
-    // it may still have another kind than this member. Otherwise, the only explanation left is a missing quorum.
+    // There are no blockers here, so `maySwitch` only tests whether a majority has the version. That majority may still
+    // have another _kind_ of machine than this member, which is how it stores its state, such as `sqlite`. Otherwise,
+    // the only explanation left is a missing quorum.
     const kind = this.parts.code.kinds.get(version) ?? ''
     return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
       ? `this member has a ${kind} machine, but no majority of the members does`

@@ -70,7 +70,10 @@ export class Pages {
     }
   }
 
-  /** Returns the pages that were committed after this state, each with the number of its last frame. */
+  /**
+   * Returns the pages that were committed after this state, each with the number of its last frame. If the WAL has
+   * started over, this also resets the reader to the start of the new WAL. The state that it reads stays the same.
+   */
   laterFrames(): Map<number, number> {
     const wal = this.files.walState()
     // If the WAL has started over, this state is entirely in the database file. The same state is then described by 0

@@ -14,6 +14,8 @@ import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
   INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
   CREATE TABLE edits (id); CREATE VIEW history AS SELECT * FROM edits`
+// `tag` must come first for the join test: Drizzle takes a joined row to be missing if its first column is null.
+// `size` is a generated column, which can be read but not written. No test checks its value.
 const jobs = sqliteTable('jobs', {
   tag: text(),
   id: integer().primaryKey(),

@@ -7,6 +7,9 @@ import type { ScenarioClock } from './scenario-clock.ts'
 // - The world's time drives engines, links and disks. It is simulated event by event, so it costs CPU time.
 // - The scenario's clock drives everything that the user can observe. It follows the world's time, but can jump ahead.
 //
+// The members' wall clocks show a time of day (see `clusterTime`). This file reads it only to compute how long it is
+// until a machine timer is due.
+//
 // Three kinds of event wait for the scenario's clock:
 //
 // - a _sleep_ of the scenario
@@ -73,6 +76,8 @@ export class IdleTime {
 
     const replicas = running()
     activity.observe(replicas)
+    // A scenario can hang in three ways. It sleeps again and again while the cluster has no work ("polling forever"),
+    // or it has long neither made a call nor slept ("inactive"). `skipToNextEvent` checks for the third ("quiet").
     activity.throwIfPollingForever()
     activity.throwIfInactive()
 
@@ -96,10 +101,11 @@ export class IdleTime {
     const hasEffects = replicas.some(hasPendingEffects)
     const next = Math.min(timerDue, this.nextSleepOrAlarm(hasEffects))
 
+    // The scenario may be polling for the result of this work, so its sleeps so far do not count as polling forever.
     if (hasEffects || timerDue < Infinity) activity.sawPendingWork()
 
-    // With no event left to wait for, the scenario may be hanging. An event that is due before the next review needs no
-    // jump.
+    // With no event left to wait for, the scenario hangs if nothing has happened for a while either. An event that is
+    // due before the next review needs no jump.
     if (next === Infinity) activity.throwIfQuiet()
     else if (next > clock.now + reviewEveryMs) clock.skipTo(next)
   }

@@ -93,8 +93,11 @@ function tallyCard({ record, at, part, needs }: CardsProps, owner: NodeId, fontS
 
 /** A client's request (a call), and its outcome so far. */
 function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: number): Draft {
-  // `decision` is defined only for protocols that decide a single value, and is '' until the member has decided. There,
-  // a request is just a wish, because another client's value may win.
+  // `decision` is one of:
+  // - undefined, if the protocol is not one that decides a single value
+  // - '', if it is, but this member has not decided yet
+  // - the value that the member has decided
+  // In the last two cases, the card says "wants", because another client's value may win.
   const decision = decisionToTell(record, call.node, at)
   const request = decision === undefined ? call.text : `wants ${call.text}`
   // `status` is a CSS class, and `outcome` a text such as "waiting".
@@ -102,6 +105,7 @@ function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: numb
 
   return {
     owner: call.node,
+    // A card that reports a decision gets the color of the decided value.
     value: status === 'is-ok' ? decision : undefined,
     classes: `${status} ${part('client', `call-${record.calls.indexOf(call)}`)}`,
     head: <ClientHead size={fontSize} />,

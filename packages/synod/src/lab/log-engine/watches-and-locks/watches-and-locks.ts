@@ -39,7 +39,7 @@ interface OperationOutcome {
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leaseHolders: LeaseHolders
-  /** Checks that a lease expires in time once nobody renews it. Undefined with the Byzantine engine. */
+  /** Checks that an _abandoned_ lease, which nobody renews, expires in time. Undefined with the Byzantine engine. */
   private readonly abandoned: AbandonedLeases | undefined
   /**
    * A store begins like one of an old release, which does not record in the log how much time its leases have used up
@@ -138,7 +138,8 @@ export class WatchesAndLocks {
 
     this.members.callAny<OperationOutcome>(submitAtMember, (result) => {
       if (result === undefined) {
-        // No member was running, or the request has timed out.
+        // No member was running, or the request has timed out. The client abandons only this operation, not its lease,
+        // and the history records the outcome as unknown.
         clients.abandoned(client)
         answer('unknown', '')
       } else {

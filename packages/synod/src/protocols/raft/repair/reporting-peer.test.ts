@@ -4,8 +4,11 @@ import type { NodeId } from '../../../core/index.ts'
 import type { RequestVote } from '../messages.ts'
 
 // A member that has lost part of its disk is "under repair". It sends `askTerm` to its peers, and waits until each has
-// reported its term and its memberships. It does not wait for a member that all of them report as removed. So a peer
-// must never vote for such a member, and its journal must say that the removal is committed before it reports.
+// reported its term and its memberships. It does not wait for a member that all of them report as removed.
+//
+// The member under repair may have voted for that removed member and forgotten it, and it never learns that member's
+// term. This is safe only if the removed member cannot win an election. So a peer that has reported the removal must
+// never vote for it, even after a restart: its journal must say that the removal is committed before it reports.
 
 test('a leader without disk space writes nothing for a report while the membership is unchanged', () => {
   const world = new World({ members: ['a', 'b', 'c'] })

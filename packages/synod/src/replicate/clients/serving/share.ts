@@ -90,7 +90,11 @@ export class Share implements Waiter {
     return this.unsent <= smallSize
   }
 
-  /** Whether too much output is unsent, on this connection or on all together, to produce another response. */
+  /**
+   * Whether too much output is unsent, on this connection or on all together, to produce another response. Unlike
+   * `hasOutputSpace`, this ignores reservations. A read tests it again after it is woken, when it already holds a
+   * reservation, which could otherwise send it back to waiting.
+   */
   get isCongested(): boolean {
     const { limits, unsent } = this.budget
     return this.unsent >= limits.connectionOutput || unsent >= limits.output
@@ -213,6 +217,7 @@ export class Share implements Waiter {
     return this.unsent + this.reserved < limits.connectionOutput && unsent + reserved < limits.output
   }
 
+  /** Any free space admits a result of any size. Otherwise, a very large one might never get its turn. */
   private fitsResult(size: number): boolean {
     return size <= smallSize || this.hasOutputSpace
   }
