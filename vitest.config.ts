@@ -1,4 +1,4 @@
-import { availableParallelism } from 'node:os'
+import { availableParallelism, getPriority } from 'node:os'
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { ruleSwitches } from './packages/web/plugins/rule-switches.ts'
 import { testSeed } from './scripts/seed.ts'
@@ -14,8 +14,14 @@ import {
 
 // A test file's name selects its project. CONTRIBUTING.md says which kind of test belongs in each.
 
-/** Simulations only compute, so their duration depends on how much CPU time other programs leave them. */
-const simulationTimeout = 600_000
+/** `.ci/run` gives the simulations a low priority, so that they use the CPU time that its other jobs leave. */
+const isInBackground = getPriority() > 0
+
+/**
+ * Ends a simulation that hangs. In the background, a test that needs 20 seconds of CPU time can take more than ten
+ * minutes, so the limit must outlast the other jobs.
+ */
+const simulationTimeout = (isInBackground ? 60 : 10) * 60_000
 
 const source = { conditions: [sourceCondition] }
 
