@@ -4,6 +4,7 @@
  */
 import { readFileSync, writeSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
+import type { Guarantee } from '../../../packages/server/src/simulation/campaign/guarantees.ts'
 import { resolveSourceDirectly } from './direct-resolve.ts'
 import { mutate } from './mutant.ts'
 import type { CampaignJob, SeedResult } from './campaign-search.ts'
@@ -13,6 +14,8 @@ type Play = (seed: number) => Promise<Violation>
 
 /** The JavaScript engine's own errors. They show that a mutant is broken, not that a check works. */
 const crashPattern = /is not (defined|a function|iterable)|Cannot (read|set|destructure) propert|before initialization/
+
+const overloadCheck: Guarantee = 'an overloaded cluster spends its capacity on writes that succeed'
 
 const job = JSON.parse(readFileSync(0, 'utf8')) as CampaignJob
 
@@ -61,7 +64,12 @@ async function loadServer(): Promise<Play> {
   intercept()
 
   return async (seed) => {
-    const { failure } = await runSeed(campaignSetup(planOf(seed), new Map()), seed)
+    const plan = planOf(seed)
+    // Only one plan in nine has an overload, and the budget suffices for about a dozen runs. The other plans cannot
+    // fail this check, so a search for it skips them.
+    if (job.check === overloadCheck && plan.overload === undefined) return undefined
+
+    const { failure } = await runSeed(campaignSetup(plan, new Map()), seed)
     if (failure === undefined) return undefined
 
     const message = failure.error instanceof Error ? failure.error.message : String(failure.error)
