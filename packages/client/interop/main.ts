@@ -32,7 +32,8 @@ async function keys(client: Client): Promise<void> {
       do: [{ put: 'seat', value: name }],
       else: [{ get: 'seat' }],
     })
-  const [first, second] = [await take('Ada'), await take('Leslie')]
+  const first = await take('Ada')
+  const second = await take('Leslie')
   assert(first.succeeded && !second.succeeded)
   assert.equal(second.answers[0].entries[0]?.value, 'Ada')
   assert.equal((await client.delete({ prefix: '' })).deleted, 3)

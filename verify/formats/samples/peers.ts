@@ -129,9 +129,11 @@ const frame: Sample = {
   value: command,
   isMessage: true,
   encode() {
-    const [out, batch] = [new Writer(), new FrameBatch()]
+    const out = new Writer()
     beginFrame(out)
     out.command(command)
+
+    const batch = new FrameBatch()
     batch.add(sealFrame(out, crc32), out.length + out.payloadLength)
     return batch.gathered()
   },

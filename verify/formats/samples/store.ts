@@ -9,7 +9,10 @@ import { putOf, rangeOf, ReplicatedStore } from '../../../packages/synod/src/sto
 import type { Compare, Operation, UsersChange } from '../../../packages/synod/src/store/index.ts'
 import { snapshotBytes, valuesOf, versionAt, written, type Format, type Sample } from '../format.ts'
 
-const [key, rangeEnd, value, password] = [encodeUtf8('key'), encodeUtf8('kez'), encodeUtf8('value'), encodeUtf8('hash')]
+const key = encodeUtf8('key')
+const rangeEnd = encodeUtf8('kez')
+const value = encodeUtf8('value')
+const password = encodeUtf8('hash')
 const lease = -0x0102_0304_0506_0708n
 const question = 0x1112_1314_1516_1718n
 const put = putOf(key, value)
@@ -170,16 +173,17 @@ function snapshotFormat(name: string, first: readonly Operation[], last: readonl
   }
   apply([...first, ...history])
   const { increments } = machine
-  const [base, since] = [snapshotBytes(machine.snapshot()), increments.version]
+  const base = snapshotBytes(machine.snapshot())
+  const since = increments.version
   increments.keepFrom(since)
+
   apply([...later, ...last])
   const ann = machine.store.users.users.get('ann')
   if (ann !== undefined)
     apply([{ type: 'session', id: 'token', user: 'ann', since: ann.since, until: 9000, now: 8000 }])
-  const [whole, chain] = [
-    snapshotBytes(machine.snapshot()),
-    Buffer.concat([base, snapshotBytes(increments.since(since))]),
-  ]
+
+  const whole = snapshotBytes(machine.snapshot())
+  const chain = Buffer.concat([base, snapshotBytes(increments.since(since))])
   const sample = (title: string, bytes: Uint8Array): Sample => ({
     name: title,
     value: stateOf(machine),

@@ -15,7 +15,9 @@ test('an executor that attempts a timer again counts once', () => {
   timers.schedule({ name: 'expire', time: 5, value: '["expire"]', unchecked: '' })
 
   // Executors are identified by numbers. Two of them make five attempts in all, and the newcomer makes none.
-  const [first, second, newcomer] = [71, 72, 73]
+  const first = 71
+  const second = 72
+  const newcomer = 73
   for (const executor of [first, second, first, second, first]) timers.attempt('expire', executor)
 
   const timer = present(timers.pending.get('expire'), 'the timer is still pending')
