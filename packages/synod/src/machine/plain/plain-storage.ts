@@ -127,7 +127,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     if (!this.isSealed) return
 
     this.isSealed = false
-    // The copy is not frozen.
+    // A JSON state is replaced by a copy that is not frozen. A state with its own snapshot format stays frozen.
     this.copyStateIfJson()
   }
 
