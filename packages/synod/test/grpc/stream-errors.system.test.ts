@@ -71,10 +71,11 @@ const cases = [
     title: 'a third stream, where two are allowed',
     frames: [request(3, '/t.T/Keep'), request(5, '/t.T/Keep'), request(7, '/t.T/Keep')],
     code: refusedStream,
+    faultyStream: 7,
   },
 ]
 
-for (const { title, frames, code } of cases) {
+for (const { title, frames, code, faultyStream = 1 } of cases) {
   test(`RST_STREAM is the response to ${title}`, async () => {
     const { port } = await start({ concurrentStreamsMax: 2 })
     const wire = dial(port)
@@ -89,6 +90,7 @@ for (const { title, frames, code } of cases) {
     // The payload of RST_STREAM is the error code.
     const firstReset = received.find(({ type }) => type === FrameType.rstStream)
     expect(firstReset?.payload.readUInt32BE()).toBe(code)
+    expect(firstReset?.streamId).toBe(faultyStream)
     // GOAWAY would end the whole connection.
     expect(received.some(({ type }) => type === FrameType.goaway)).toBe(false)
   })

@@ -29,7 +29,14 @@ function removalCandidates(adminOperation: EngineAdminOperation): readonly strin
   }
 }
 
-const faultsThatLoseData: ReadonlySet<FaultName> = new Set(['wipe', 'bitFlip', 'misdirectedWrite', 'unreadable'])
+const faultsThatLoseData: ReadonlySet<FaultName> = new Set([
+  'wipe',
+  'bitFlip',
+  'misdirectedWrite',
+  'unreadable',
+  'truncation',
+  'revert',
+])
 
 /** The members that may lose data through a fault or a strike. `frail` is the member whose disk a strike may damage. */
 function lossyMembers({ faults, strikes = [] }: Plan): Set<string> {

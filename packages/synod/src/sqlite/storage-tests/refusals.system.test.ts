@@ -68,15 +68,21 @@ test.each([
   {
     // The result is a statement, and the error names the first of its methods.
     what: 'a result that is not a value',
-    command: (db: Database): unknown => db.prepare('SELECT 1'),
+    command: (db: Database): unknown => {
+      db.prepare('INSERT INTO t (v) VALUES (1)').run()
+      return db.prepare('SELECT 1')
+    },
     reason: 'result.get',
   },
   {
     what: 'a violated foreign key',
-    command: (db: Database): unknown => db.prepare('INSERT INTO child VALUES (1) RETURNING *').get(),
+    command: (db: Database): unknown => {
+      db.prepare('INSERT INTO t (v) VALUES (1)').run()
+      return db.prepare('INSERT INTO child VALUES (99) RETURNING *').get()
+    },
     reason: 'FOREIGN KEY',
   },
-])('$what rejects the command', ({ command, reason }) => {
+])('$what rejects the command, and undoes its insert', ({ command, reason }) => {
   const store = open(undefined, followedBy('CREATE TABLE child (parent REFERENCES t)'))
   // Bring the new store to version 2, which has the table `child`.
   store.reset(2)
