@@ -7,6 +7,7 @@ import { silent } from '../../../test/fixtures/one-node.ts'
 import { temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { createLogger } from '../../cli/start/logging.ts'
 import { AuditFile, checkAuditFile } from '../../observe/request-log/audit-file.ts'
+import { PathSink } from './sinks.ts'
 
 // Goal: a log can be a FIFO whose reader is slow or absent, and no gap in the log is hidden. Method: real FIFOs.
 
@@ -69,17 +70,25 @@ test('a stalled reader later gets whole lines in order, and the number of droppe
   expect(lines.map(({ n }) => n)).toEqual([...lines.keys()])
 })
 
-test("the audit log's reader may start late, replace its FIFO, and be absent when the member stops", async () => {
-  const path = createFifo()
+/** Returns an audit log on the FIFO, with a fake clock, and the errors that it logs. */
+function openAuditLog(path: string): { file: AuditFile; errors: string[] } {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
+
   const errors: string[] = []
   checkAuditFile(path)
   const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) })
+  return { file, errors }
+}
+
+test("the audit log's reader may start late, and replace its FIFO", async () => {
+  const path = createFifo()
+  const { file, errors } = openAuditLog(path)
 
   // The FIFO has no reader yet.
   file.append({ n: 1 })
   await advanceUntil(() => errors.length > 0)
+  expect(errors[0]).toContain('cannot write the audit log')
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 1 }])
 
   // The reader replaces the FIFO while a record waits.
@@ -89,12 +98,24 @@ test("the audit log's reader may start late, replace its FIFO, and be absent whe
   createFifo(path)
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 2 }])
 
-  // Nobody reads when the file is closed, so closing gives up after three seconds.
-  file.append({ n: 3 })
-  await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
+  await file.close()
+})
 
-  expect(errors[0]).toContain('cannot write the audit log')
+test('an audit log without a reader can be closed, reports the loss, and stops retrying', async () => {
+  const path = createFifo()
+  const { file, errors } = openAuditLog(path)
+  await file.flush()
+  file.append({ n: 1 })
+
+  // Closing gives up after three seconds.
+  await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
   expect(errors.at(-1)).toContain('are lost')
-  // No retry remains scheduled.
-  await expect.poll(() => vi.getTimerCount()).toBe(0)
+
+  // The number of fake timers would not show a retry, because it includes those of other test files in this process.
+  // So watch for the retry's effects: another write to this FIFO, or another failure.
+  using write = vi.spyOn(PathSink.prototype, 'write')
+  const { failures } = file
+  for (let second = 0; second < 20; second++) await vi.advanceTimersByTimeAsync(1000)
+  expect(write.mock.contexts).not.toContainEqual(expect.objectContaining({ path }))
+  expect(file.failures).toBe(failures)
 })
