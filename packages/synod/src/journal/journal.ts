@@ -35,6 +35,8 @@ export interface JournalDependencies<Durable> {
   mark?(): Durable
   /** The first `count` records appended since startup are durable. */
   durable(count: number): void
+  /** The sync that ends a full segment has completed. It makes no record durable, so another sync follows. */
+  segmentSynced?(): void
   /**
    * A write or sync failed, and the node must stop. A retry that succeeds would not prove that the data is on the disk
    * (Rebello et al., ATC'20).
@@ -491,6 +493,7 @@ export class Journal<Durable> {
       if (error !== undefined) return this.fail(error)
       this.synced = this.position
       this.hasUnsyncedWrites = false
+      this.dependencies.segmentSynced?.()
       this.finishRoll()
     })
   }

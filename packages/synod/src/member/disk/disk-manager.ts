@@ -67,6 +67,11 @@ export class DiskManager<Durable> {
         timers.set('mark', options.markAfter)
         core.scheduleFlush()
       },
+      // Measure the next sync separately. Together, the two would make this disk look twice as slow as its peers'.
+      segmentSynced: () => {
+        this.syncWatch.done()
+        this.syncWatch.begin()
+      },
       failed: (error) => core.diskFailed(error),
       room: (state, cause) => this.spaceChanged(state, cause),
     })
