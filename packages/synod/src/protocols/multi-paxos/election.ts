@@ -193,7 +193,14 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
 export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from: NodeId): void {
   const { state } = paxos
   const isInvited = state.role === 'follower' && isSame(ballot, state.promised) && state.leader === from
-  if (isInvited && mayCampaign(paxos) && !isTooFarBeyond(paxos, ballot.round)) campaign(paxos, { transfer: true })
+  if (!isInvited || !mayCampaign(paxos)) return
+
+  // This member may have heard of a far higher round, which the leader has never met. Without a canvass it must not go
+  // beyond that round, and to decline would block every transfer to it. So it forgets the round, as a restart would.
+  if (isTooFarBeyond(paxos, ballot.round)) state.highestRoundSeen = ballot.round
+
+  // The next round is still too far if it is that of a recovery election.
+  if (!isTooFarBeyond(paxos, ballot.round)) campaign(paxos, { transfer: true })
 }
 
 /**

@@ -49,6 +49,7 @@ describe('a step beyond skipped rounds', () => {
 
     member.receive('b', { type: 'handOver', ballot: ballotOf(1, 'b') })
 
-    expect(member.take('prepare')).toEqual([])
+    // a still takes over, but in the very next round.
+    expect(member.take('prepare')).toMatchObject([{ ballot: ballotOf(2, 'a') }, { ballot: ballotOf(2, 'a') }])
   })
 })
