@@ -131,7 +131,9 @@ export class KnownDisks {
     if (hello.to !== self) {
       return {
         code: 'wrong-address',
-        message: `a connection for member ${hello.to} reached member ${self}: check the peer addresses in --initial-cluster`,
+        message:
+          `a connection for member ${hello.to} reached member ${self}: ` +
+          'check the peer addresses in --initial-cluster (members in replicate())',
       }
     }
     return undefined
