@@ -35,7 +35,7 @@ export interface JournalDependencies<Durable> {
   mark?(): Durable
   /** The first `count` records appended since startup are durable. */
   durable(count: number): void
-  /** The sync that ends a full segment has completed. It makes no record durable, so another sync follows. */
+  /** The sync that ends a full segment has completed. The waiting records still need their own sync. */
   segmentSynced?(): void
   /**
    * A write or sync failed, and the node must stop. A retry that succeeds would not prove that the data is on the disk

@@ -71,6 +71,8 @@ export class DiskManager<Durable> {
       segmentSynced: () => {
         this.syncWatch.done()
         this.syncWatch.begin()
+        // The new measurement may have made this member give up leadership.
+        core.scheduleFlush()
       },
       failed: (error) => core.diskFailed(error),
       room: (state, cause) => this.spaceChanged(state, cause),

@@ -195,11 +195,11 @@ export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from:
   const isInvited = state.role === 'follower' && isSame(ballot, state.promised) && state.leader === from
   if (!isInvited || !mayCampaign(paxos)) return
 
-  // This member may have heard of a far higher round, which the leader has never met. Without a canvass it must not go
-  // beyond that round, and to decline would block every transfer to it. So it forgets the round, as a restart would.
+  // This member may have seen a far higher round than the leader's. Campaigning above it requires a canvass, and
+  // declining would block every transfer to this member. So forget that round, as a restart would.
   if (isTooFarBeyond(paxos, ballot.round)) state.highestRoundSeen = ballot.round
 
-  // The next round is still too far if it is that of a recovery election.
+  // A recovery election's round can still be too far ahead.
   if (!isTooFarBeyond(paxos, ballot.round)) campaign(paxos, { transfer: true })
 }
 

@@ -8,7 +8,8 @@ import type { MultiPaxosState } from './state.ts'
  * drops such messages to save work, and verifies that they really have no effect.
  *
  * The reasoning relies on two facts: a member's promised ballot and its decided slot only ever rise. It does not
- * consider that the member might later lose journal records.
+ * consider that the member might later lose journal records, or that a restart or a leadership transfer might lower
+ * its `highestRoundSeen`.
  */
 export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosState): boolean {
   switch (message.type) {

@@ -130,7 +130,9 @@ export interface MultiPaxosState {
   ineligible?: boolean
   /** Set if the operator allows a special election after most members have lost records. See recovery.ts. */
   recovery?: RecoveryStage | undefined
-  /** The highest ballot round in any message so far. */
+  /**
+   * The highest ballot round in any message so far. A restart or a leadership transfer may lower it.
+   */
   highestRoundSeen: Term
   /** All slots up to this one are chosen, and their values have been passed to the host. */
   decided: Index
