@@ -25,11 +25,12 @@ test('a search that stops at --max-states is reported as incomplete', async () =
 })
 
 test('Ctrl-C exits with 130 and reports partial results', async () => {
+  const listenersBefore = process.listenerCount('SIGINT')
   // With these bounds, the search is far too large to finish first.
   const search = explore('raft', '--crashes', '2', '--elections', '9', '--artefact', temporaryPath('i.json'))
 
   // Wait until the search has installed its signal handler.
-  await expect.poll(() => process.listenerCount('SIGINT')).toBeGreaterThan(0)
+  await expect.poll(() => process.listenerCount('SIGINT')).toBeGreaterThan(listenersBefore)
   process.emit('SIGINT')
 
   const { code, stdout } = await search

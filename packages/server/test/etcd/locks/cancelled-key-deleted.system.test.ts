@@ -53,7 +53,7 @@ describe('the key of a cancelled call', () => {
     node.replica.failure = undefined
     expect(queuedKeys(node)).toEqual(['L/1', 'L/2'])
 
-    vi.runAllTimers()
+    vi.runOnlyPendingTimers()
     await letEffectsHappen()
     expect(queuedKeys(node)).toEqual(['L/1'])
   })
