@@ -83,13 +83,14 @@ describe('the constrained scenario, where the only member that reaches a quorum 
   test('no member leads, and nothing is decided', () => {
     const cluster = clusterWith(constrainedAndBehind, bothOn, 1)
     const { world } = cluster
+    const decidedByMember = (): number[] => ['a', 'b', 'c', 'd', 'e'].map((id) => world.engine(id).status.decided)
+    const decidedBefore = decidedByMember()
 
     // `drive` runs the cluster under load for this many milliseconds.
     cluster.drive(60_000)
 
     expect(world.leader()).toBeUndefined()
-    const decidedAtB = world.engine('b').status.decided
-    for (const id of ['c', 'd']) expect(world.engine(id).status.decided).toBe(decidedAtB)
+    expect(decidedByMember()).toEqual(decidedBefore)
   })
 
   test.each([

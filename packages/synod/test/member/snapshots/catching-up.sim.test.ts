@@ -55,15 +55,18 @@ describe('a member', () => {
     cluster.kill(away)
     cluster.putsAt(writer, 1, 1500)
 
-    // Until it has installed the snapshot, the member is connected for only 7 ms at a time.
+    // Until it has installed the snapshot, the member is connected for only 4 ms at a time. Each interruption outlasts
+    // its retry interval of 50 ms.
     cluster.start(away)
     for (let i = 0; i < 200 && cluster.present(away).applied === 0; i++) {
-      cluster.run(7)
+      cluster.run(4)
       cluster.isolate(away)
-      cluster.run(20)
+      cluster.run(60)
       cluster.heal()
     }
 
+    // It has installed the snapshot while the interruptions went on.
+    expect(cluster.present(away).applied).toBeGreaterThan(0)
     expect(cluster.agree()).toBe(true)
     // The interruptions have caused few elections, if any.
     const leader = cluster.leader() ?? 'a'
