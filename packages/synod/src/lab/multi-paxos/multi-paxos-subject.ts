@@ -37,6 +37,7 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
     forgottenVotesAreVoid(multiPaxosRepairView),
     repairsRecoverDecided(multiPaxosRepairView),
   ],
+  isRepairReport: ({ type }) => type === 'tellPromise',
   situations: multiPaxosSituations,
   membershipSituations,
   // The voters that confirm a read are those of the next undecided slot (position in the log). They depend on `alpha`,

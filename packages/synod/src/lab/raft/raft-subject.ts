@@ -40,6 +40,7 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   ],
   situations: raftSituations,
   membershipSituations,
+  isRepairReport: ({ type }) => type === 'tellTerm',
   // Creates the object through which the invariants see one member.
   observe: (id, settings) =>
     new ObservedRaft(id, failoverTiming({ ...defaultRaftOptions, ...(settings as RaftSettings).raft })),

@@ -2,6 +2,7 @@ import type { Milliseconds, NodeId } from '../../core/index.ts'
 import { FrameArrival } from '../node-event.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { World } from '../world.ts'
+import type { StrikeTarget } from './strike-target.ts'
 
 interface HeldFrame {
   readonly from: NodeId
@@ -30,10 +31,12 @@ interface Hold {
  */
 export class HeldFrames<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
+  private readonly system: StrikeTarget
   private readonly holds = new Set<Hold>()
 
-  constructor(world: World<Simulated>) {
+  constructor(world: World<Simulated>, system: StrikeTarget) {
     this.world = world
+    this.system = system
     // The world calls `onFrame` for every frame, and sends the frame over its link only if the result is true.
     world.onFrame = (from, to, bytes) => this.intercept(from, to, bytes)
   }
@@ -75,11 +78,13 @@ export class HeldFrames<Simulated extends SimulatedNode> {
     const { world } = this
     const receiver = world.node(to)
 
-    // The receiver may have restarted while the frame was held. A real message can reach the new process too, for
-    // example if it had to wait for the sender's disk. But it needs a new connection, so the frame is dropped unless
-    // the new process has accepted the sender's handshake.
+    // The receiver may have restarted while the frame was held. A message from version 0.1.0 can reach the new process
+    // too, if it had to wait for the sender's disk. But it needs a new connection, so the frame is dropped unless the
+    // new process has accepted the sender's handshake.
     const hasRestarted = receiver.life !== receiverLife
     if (hasRestarted && !world.node(from).welcomedBy.has(to)) return
+    // Later versions drop such messages, and for a few kinds of message, that is the only protection.
+    if (hasRestarted && this.system.isBoundToProcess(bytes)) return
 
     world.schedule.add(world.now, new FrameArrival(world, receiver, from, bytes, sentInEvent))
   }

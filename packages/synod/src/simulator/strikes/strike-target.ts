@@ -24,6 +24,8 @@ export interface StrikeTarget {
    */
   onMoment(listener: (moment: Moment, id: NodeId) => void): void
   roles(): CurrentRoles
+  /** Whether the system relies on this frame never reaching a later process than the one that it was sent to. */
+  isBoundToProcess(frame: Uint8Array): boolean
   /** Asks the leader to transfer its leadership. */
   transfer(leader: NodeId, to: NodeId): void
   /** Blocks the state machine of a running member. Returns a function that lets it continue. */

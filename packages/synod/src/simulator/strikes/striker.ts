@@ -37,7 +37,7 @@ export class Striker<Simulated extends SimulatedNode> {
 
   constructor(context: StrikeContext<Simulated>) {
     this.context = context
-    this.heldFrames = new HeldFrames(context.world)
+    this.heldFrames = new HeldFrames(context.world, context.system)
     context.system.onMoment((moment, id) => this.onMoment(moment, id))
   }
 

@@ -127,7 +127,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       isByzantine: tested.engine.faultModel.isByzantine,
       persisted: (id) => this.observed.get(id)?.persisted ?? 0,
     })
-    this.strikeTarget = plan.strikes && new StruckStore(stage.world, this.reverts, this.liars)
+    this.strikeTarget = plan.strikes && new StruckStore(stage.world, tested, this.reverts, this.liars)
 
     this.settings = settingsOf(plan) as StoreSettings
     this.bootstrap = new Bootstrap(stage.world, plan.nodes, this.settings)

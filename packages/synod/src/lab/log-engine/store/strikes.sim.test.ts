@@ -75,6 +75,26 @@ test('held messages arrive when they are released', () => {
   expect(successfulRequests([hold, requests, { after: 300, type: 'release' }])).toBe(3)
 })
 
+// Members drop such reports when a peer reconnects, and a repair relies on that.
+test.each([raft, multiPaxos])("$name: a held repair report does not reach the member's next process", (subject) => {
+  const plan = planWithStrike(subject, [
+    // c loses records, and asks for reports, which are held.
+    { type: 'hold', group: ['frail'], direction: 'in', window: 3000, copies: false, for: 3000 },
+    { type: 'truncation', syncs: 2, for: 10 },
+    // An election makes the reports outdated.
+    { after: 1200, type: 'transfer', target: 'follower' },
+    // c restarts. Its new requests are held, so the only reports on their way are those for its last process.
+    { after: 300, type: 'crash', target: 'frail', for: 10 },
+    { type: 'hold', group: ['frail'], direction: 'out', window: 3000, copies: false, for: 3000 },
+    { after: 300, type: 'release' },
+  ])
+
+  const { outcome } = runWithLog(subject, plan)
+
+  expect(outcome.violation).toBeUndefined()
+  expect(outcome.checks?.get('a forgotten vote elects nobody')).toBe(true)
+})
+
 test('a blocked state machine applies commands only once it continues', () => {
   const stall = { type: 'stalledApply', target: 'leader' } as const
 

@@ -1,7 +1,10 @@
 import type { MemberWithLeases } from '../../../assembly/index.ts'
-import { present, type NodeId } from '../../../core/index.ts'
+import { crc32, openFrame, present, type NodeId } from '../../../core/index.ts'
+import { readPeerMessage } from '../../../member/index.ts'
 import type { CurrentRoles, Moment, StrikeTarget, World } from '../../../simulator/index.ts'
 import type { StoreContext } from '../../../store/index.ts'
+import type { MayRepair } from '../checks/durability-invariants.ts'
+import type { TestedEngine } from '../tested-engine.ts'
 import { JournalTail } from './journal-tail.ts'
 import { Moments } from './moments.ts'
 import type { Reverts } from './reverts.ts'
@@ -24,6 +27,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
   /** Detects the moments, and tracks who has which role, such as the leader. */
   readonly moments: Moments = new Moments()
   private readonly world: World<MemberWithLeases<Message, Durable, StoreContext>>
+  private readonly tested: Pick<TestedEngine<Message, Durable, MayRepair>, 'engine' | 'isRepairReport'>
   /** Decides whether a member's disk may be replaced by an older copy. */
   private readonly reverts: Reverts
   /** The Byzantine members. They report no moments, and get no reads. */
@@ -33,8 +37,14 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
   /** The store of each member's latest process. */
   private readonly stores = new Map<NodeId, SimulatedStore>()
 
-  constructor(world: StruckStore<Message, Durable>['world'], reverts: Reverts, liars: ReadonlySet<NodeId>) {
+  constructor(
+    world: StruckStore<Message, Durable>['world'],
+    tested: StruckStore<Message, Durable>['tested'],
+    reverts: Reverts,
+    liars: ReadonlySet<NodeId>,
+  ) {
     this.world = world
+    this.tested = tested
     this.reverts = reverts
     this.liars = liars
   }
@@ -58,6 +68,14 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
 
   roles(): CurrentRoles {
     return this.moments.roles
+  }
+
+  isBoundToProcess(frame: Uint8Array): boolean {
+    const { tested } = this
+    if (tested.isRepairReport === undefined) return false
+
+    const peerMessage = readPeerMessage(openFrame(frame, crc32), tested.engine.codec)
+    return peerMessage.type === 'protocol' && tested.isRepairReport(peerMessage.message)
   }
 
   /** Asks the leader, if it is up, to transfer its leadership to `to`. */
