@@ -31,6 +31,15 @@ async function leaveCBehind(replicas: Cluster): Promise<void> {
   for (let count = 0; count < 40; count++) await replicas.replica('a').propose(1)
 }
 
+/** Makes a and b take snapshots now, which also postpones their next regular ones. */
+async function takeSnapshots(replicas: Cluster): Promise<void> {
+  for (const member of ['a', 'b']) {
+    const { machine, local } = internalsOf(replicas, member)
+    machine.requestSnapshot(local.applied)
+  }
+  await replicas.sleep(500)
+}
+
 /** Afterwards a and b differ, and both have snapshots of their states. */
 async function dispute(replicas: Cluster): Promise<void> {
   replicas.deploy('b', sumWithLocalValue(2))
@@ -38,12 +47,7 @@ async function dispute(replicas: Cluster): Promise<void> {
 
   await replicas.replica('b').propose(addLocalValue)
   await replicas.sleep(1500)
-
-  for (const member of ['a', 'b']) {
-    const { machine, local } = internalsOf(replicas, member)
-    machine.requestSnapshot(local.applied)
-  }
-  await replicas.sleep(500)
+  await takeSnapshots(replicas)
 }
 
 /** Reads the total from the member's storage, because a member whose state is disputed serves no reads. */
@@ -101,6 +105,10 @@ test.each(engines)('a copy from before the dispute lets its member decide: $engi
     // agreement with a outvotes b.
     replicas.deploy('b', sumWithLocalValue(2))
     await leaveCBehind(replicas)
+    await takeSnapshots(replicas)
+
+    // a and b agree once more after their snapshots, which shows c that its copy was not disputed.
+    await replicas.replica('a').propose(1)
     await replicas.sleep(2000)
     await replicas.replica('a').propose(addLocalValue)
     await replicas.sleep(2000)
