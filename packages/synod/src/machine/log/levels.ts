@@ -36,6 +36,12 @@ const levels = [
     'runs', // The leader alone may run a command, and put the command's writes into the log.
     'signedBatches', // Under PBFT, a client may sign its commands, and have its queries run through the log.
   ],
+
+  // 3: release 0.3.0.
+  [
+    'loggedExecution', // The log says where commands run. While that is the leader, no member runs one from the log.
+    'checkedRuns', // A run carries its change to the row checksum, with which every member checks its replay.
+  ],
 ] as const
 
 export type Rule = (typeof levels)[number][number]
