@@ -361,8 +361,15 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Call this from each step of a node's state machine. It blocks the node for the time that its bottleneck sets. */
   spendApplyTime(id: NodeId): void {
+    this.spend(id, this.bottlenecks.drawApplyTime(id))
+  }
+
+  /**
+   * @internal Lets time pass within the node's current event. Whatever the node does afterward happens that much later.
+   */
+  spend(id: NodeId, time: Milliseconds): void {
     const node = this.node(id)
-    node.clock.spend(this.bottlenecks.drawApplyTime(id))
+    node.clock.spend(time)
     node.busyUntil = Math.max(node.busyUntil, node.clock.worldTime)
   }
 

@@ -98,6 +98,8 @@ export class SimulatedReplicas<
   /** The source of the scenario's random choices. */
   private readonly stream: RandomState
   private readonly signatures = new VirtualSignatures()
+  /** The member that is running a command, or has run the latest one. */
+  private commandMember: NodeId | undefined
 
   constructor(options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>, seed: number) {
     this.options = options
@@ -189,7 +191,10 @@ export class SimulatedReplicas<
       this.faultCause = cause
     }
     // Each command takes simulated time, and more of it on a slow member.
-    const spendTime = (): void => this.world.spendApplyTime(self)
+    const spendTime = (): void => {
+      this.commandMember = self
+      this.world.spendApplyTime(self)
+    }
     return strictMachine(machine, reportFault, spendTime)
   }
 
@@ -287,6 +292,14 @@ export class SimulatedReplicas<
         resolve()
       })
     })
+  }
+
+  /**
+   * @internal Call this inside a command, to block the member that runs it for this much simulated time. A command that
+   * runs on every member is run twice as a check, and so blocks each of them twice.
+   */
+  block(milliseconds: number): void {
+    this.world.spend(present(this.commandMember, '`block` is called inside a command'), milliseconds)
   }
 
   /** Sets a member's wall clock ahead of the true time by this many milliseconds, or behind it if they are negative. */
