@@ -98,6 +98,7 @@ const plainOperations = valuesOf<PlainOperation>({
       effects: ['"mail"'],
       requested: { timers: ['t', { name: 'u', time: 9, value: '["expire"]', unchecked: '' }], events: ['"fired"'] },
     },
+    { ...run, subject: { type: 'timer', name: 't', time: 6, sum: 0x1234_5678 }, rowSumChange: 0xfedc_ba98 },
   ],
   repeat: [{ command: { type: 'command', ...command, time: 7, key, isStrict: true } }],
   signedCommands: [{ text: 'c2ln\t{"sequence":1}\t["pay",5]', time: 7 }],
@@ -115,7 +116,14 @@ const plainOperations = valuesOf<PlainOperation>({
   fire: [{ time: 1_893_456_000_000, isAmongDialects: true }],
   performed: [{ effect: 6 }],
   digest: [{ digest: detailed }],
-  upgrade: [{ version: 2, time: 1_893_456_000_000, kind: 'sqlite' }],
+  upgrade: [
+    { version: 2, time: 1_893_456_000_000, kind: 'sqlite' },
+    { version: 2, time: 1_893_456_000_000, kind: 'sqlite', execution: 'leader' },
+  ],
+  setExecution: [
+    { execution: 'leader', version: 2 },
+    { execution: 'all', version: 2 },
+  ],
   raise: [{ level: 3 }],
   fireInVersion: [{ version: 2, time: 1_893_456_000_000, isAmongDialects: true }],
   suspendTimers: [{ command: 'run' }],

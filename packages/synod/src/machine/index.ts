@@ -58,7 +58,7 @@ export {
 } from './log/levels.ts'
 export type { ClockNote, ContentNote, Note, VotesNote } from './log/notes.ts'
 export type { Digest, DigestDetails, Operation } from './log/operations.ts'
-export type { CallIdentity, CommandOperation, RunOperation } from './log/operations.ts'
+export type { CallIdentity, CommandOperation, RunOperation, WayOfExecution } from './log/operations.ts'
 export { readTexts, writeTexts } from './log/fields.ts'
 export { readCommand, writeCommand } from './log/plain-command.ts'
 export { readUntrustedEntry } from './log/untrusted-entry.ts'

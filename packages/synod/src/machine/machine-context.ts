@@ -38,6 +38,12 @@ export const unverifiedError = (): Failure =>
     { code: 'forgotten' },
   )
 
+/** The proposer sends the command again after this code, and then sends it to the leader. */
+export const misdirectedError = (): Failure =>
+  new Rejected('the command was not applied, because the cluster now runs commands only on the leader', {
+    code: 'no-leader',
+  })
+
 /** The entry was skipped by the filter that checks entries in a Byzantine cluster. */
 export const refusedError = (): Failure =>
   new Rejected('this member has too many sessions, or another member does not support its operation', {

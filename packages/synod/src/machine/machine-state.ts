@@ -22,7 +22,7 @@ import { extraSumsKeeperOf } from './digests/extra-sums.ts'
 import type { Head } from './log/head.ts'
 import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from './log/levels.ts'
 import type { CommandRules, Rules } from './log/levels.ts'
-import type { CallIdentity, Operation } from './log/operations.ts'
+import type { CallIdentity, Operation, WayOfExecution } from './log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from './outcome.ts'
 import { RunApplier } from './runs/run-applier.ts'
@@ -67,6 +67,11 @@ export class MachineState {
   lastMigrationIndex: Index | undefined
   /** The `stamp` after the last run. Undefined if something else has changed the state since. */
   lastRun: number | undefined
+  /**
+   * Undefined while commands run on every member. Otherwise only the leader runs them, and no log entry after this
+   * index has made a member run one. It is 0 if no entry has.
+   */
+  onLeaderAfter: Index | undefined
   /** The timers, idempotency keys, events and clients. */
   system: SystemState
   readonly deduplicator: Deduplicator
@@ -124,6 +129,29 @@ export class MachineState {
   /** Undefined unless the storage can record and replay writes at the current version. */
   get recorder(): WriteRecorder | undefined {
     return recorderOf(this.storage)
+  }
+
+  /** Where commands run, according to the log. It is `all` until the rule `loggedExecution` is in force. */
+  get execution(): WayOfExecution {
+    return this.onLeaderAfter === undefined ? 'all' : 'leader'
+  }
+
+  /** Sets where commands run after the log entry at `index`. */
+  setExecution(execution: WayOfExecution, index: Index): void {
+    if (execution === 'all') this.onLeaderAfter = undefined
+    else this.onLeaderAfter ??= this.commands === 0 ? 0 : index
+  }
+
+  /**
+   * Whether the operation must be skipped, because it would make every member run a command that is meant for the
+   * leader alone. Such an operation was proposed before the way of execution changed.
+   */
+  isMisdirected(operation: Operation): boolean {
+    if (this.execution === 'all') return false
+
+    // A retried call that has an outcome already runs nothing, and may get that outcome as usual.
+    if (operation.type === 'command') return this.isNew(operation)
+    return operation.type === 'fire' || operation.type === 'fireInVersion'
   }
 
   /** The position of the newest event. */
@@ -227,8 +255,10 @@ export class MachineState {
         addReport(this.schedule, operation.digest, this.commands)
         return undefined
       case 'upgrade':
-        if (operation.version > this.version)
-          this.upgrader.upgrade(entry, operation.version, operation.time, operation.kind)
+        if (operation.version > this.version) this.upgrader.upgrade(entry, operation)
+        return undefined
+      case 'setExecution':
+        if (operation.version === this.version) this.setExecution(operation.execution, entry.index)
         return undefined
       case 'raise':
         if (operation.level > this.level) this.raiseLevel(entry, operation.level)
@@ -305,7 +335,7 @@ export class MachineState {
    * Returns the "head", which is Synod's own part of a stored state. The caller chooses the sessions and effects in it.
    */
   headWith(sessions: Head['sessions'], effects: Head['effects']): Head {
-    const { commands, lastEffect, schedule, version, clock, kind, level, lineage, lastRun } = this
+    const { commands, lastEffect, schedule, version, clock, kind, level, lineage, lastRun, onLeaderAfter } = this
     const keyRetention = this.system.keys.retention
     return {
       commands,
@@ -319,6 +349,7 @@ export class MachineState {
       ...(lineage !== undefined && { lineage }),
       ...(keyRetention !== undefined && { keyRetention }),
       ...(lastRun !== undefined && { lastRun }),
+      ...(onLeaderAfter !== undefined && { onLeaderAfter }),
       level,
     }
   }
@@ -335,6 +366,7 @@ export class MachineState {
     this.lastEffect = head.lastEffect
     this.lineage = head.lineage
     this.lastRun = head.lastRun
+    this.onLeaderAfter = head.onLeaderAfter
     this.effects = new Map(head.effects)
     this.schedule = { ...head.digests }
   }

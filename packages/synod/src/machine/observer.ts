@@ -29,6 +29,8 @@ export interface MachineObserver {
    * `outcome` is undefined if the session of the member that proposed the call has expired.
    */
   concluded?(call: CallIdentity, outcome: Outcome | undefined): void
+  /** Called when the replay of a run in the entry at `index` has changed the rows otherwise than its command did. */
+  replayDiffered?(index: Index): void
   /**
    * Called when a batch of commands that a client has signed was applied. The batch and its outcomes are encoded as
    * text.

@@ -45,6 +45,7 @@ import { handlersOf } from './declared/handlers.ts'
 import {
   alreadyAppliedError,
   failAll,
+  misdirectedError,
   refusedError,
   stoppedError,
   unverifiedError,
@@ -199,12 +200,14 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /**
    * The index through which the member should replace its log with a snapshot, or 0 if there is no need. After a
-   * migration, for example, the earlier entries could be replayed only with the previous version's code.
+   * migration, for example, the earlier entries could be replayed only with the previous version's code. The same holds
+   * for the commands that ran on every member, once they run on the leader: their code may change from then on.
    *
    * With a Byzantine engine it is always 0, because all members must take their snapshots at the same indexes.
    */
   get obsoleteThrough(): Index {
-    return this.parts.options.isByzantine ? 0 : this.snapshotRequest
+    if (this.parts.options.isByzantine) return 0
+    return Math.max(this.snapshotRequest, this.state.onLeaderAfter ?? 0)
   }
 
   /** Asks the member to replace the log up to this index with a snapshot soon. */
@@ -323,13 +326,20 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private performNext(entry: InEntry): void {
     const { state } = this
     const operation = entry.operations[entry.done] as Operation
+    const context = entry.contexts?.[entry.done]
+
+    if (state.isMisdirected(operation)) {
+      context?.failed(misdirectedError())
+      entry.done++
+      return
+    }
+
     // The operation `performed` reports that a pending effect is done, so the next save must delete its record.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
       this.saved.effectPerformed(operation.effect)
 
     const outcome = state.perform(operation, entry)
 
-    const context = entry.contexts?.[entry.done]
     // A repeated call gets the outcome that is stored under its client's ID. But a Byzantine member can forge a call
     // with any client's ID. If the stored outcome may belong to such a forged call, `mayReport` is false, and the real
     // caller is told that the outcome of its call is unknown.
@@ -398,6 +408,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       digests: { next: this.state.commands + 1, reports: [] },
       // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),
+      // The new cluster has a log of its own, in which it records where its commands run.
+      onLeaderAfter: undefined,
     }
     return this.backups.add(this.openSnapshot(overrides, scratch))
   }

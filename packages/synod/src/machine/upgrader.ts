@@ -1,5 +1,6 @@
 import type { Index } from '../core/index.ts'
 import type { CommandHost, CommandRunner } from './command-runner.ts'
+import type { UpgradeOperation, WayOfExecution } from './log/operations.ts'
 import type { Thrown } from './outcome.ts'
 import type { Entry, StateParts } from './state-parts.ts'
 import { StorageFailure } from './storage.ts'
@@ -9,6 +10,7 @@ import { clockMax } from './system/limits.ts'
 interface UpgradeHost extends CommandHost {
   lastMigrationIndex: Index | undefined
   setVersion(version: number): void
+  setExecution(execution: WayOfExecution, index: Index): void
 }
 
 /**
@@ -35,8 +37,7 @@ export class Upgrader {
   }
 
   /**
-   * Switches to `version`, as the log entry `entry` demands. The entry also gives the `time`, and the version's `kind`.
-   * Throws if this member's code cannot follow the switch.
+   * Switches to the operation's version. Throws if this member's code cannot follow the switch.
    *
    * There are three cases:
    *
@@ -46,7 +47,7 @@ export class Upgrader {
    * 3. The guard knows that the migration has failed, as in a replay of the log. It must then fail again, even if its
    *    code has since been fixed or removed. So this member's code need not have the version at all.
    */
-  upgrade(entry: Entry, version: number, time: number, kind: string): void {
+  upgrade(entry: Entry, { version, time, kind, execution }: UpgradeOperation): void {
     const { code, guard, observer } = this.parts
 
     // Case 3. It skips both checks of this member's code: `checkKind` here, and `hasMigration` below.
@@ -56,6 +57,7 @@ export class Upgrader {
 
     if (this.state.commands === 0) {
       this.startEmptyAt(version, time)
+      if (execution !== undefined) this.state.setExecution(execution, entry.index)
       return
     }
 
@@ -79,6 +81,7 @@ export class Upgrader {
     if (outcome.type === 'thrown') return
 
     this.state.setVersion(version)
+    if (execution !== undefined) this.state.setExecution(execution, entry.index)
     this.state.lastMigrationIndex = entry.index
     observer?.migrated(version)
   }

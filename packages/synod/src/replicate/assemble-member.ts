@@ -130,6 +130,7 @@ function signallingObserver(parts: ReplicaParts, signals: Signals): MachineObser
     applied: () => signals.applied.emit(),
     changed: () => signals.changed.emit(),
     concluded: (call, outcome) => signals.concluded.emit({ call, outcome }),
+    replayDiffered: (index) => signals.replayDiffered.emit(index),
     batchApplied: (text, outcomes) => signals.batchApplied.emit({ text, outcomes }),
     queriesOrdered: (text, index) => signals.queriesOrdered.emit({ text, index }),
     emitted: () => signals.emitted.emit(),

@@ -41,6 +41,8 @@ export function mayPropose(
       // A member may report only its own checksum, and only for a state from before this entry.
       return operation.digest.member === proposer && operation.digest.index < index
     case 'upgrade':
+      // Under PBFT, commands always run on every member. Release 0.2.0 cannot read this field, and skips the entry too.
+      if (operation.execution !== undefined) return false
       // This switches the cluster to a new version of the machine. Each voter advertises the `kind` of state that its
       // code has for that version, and a member with another kind would stop. So the kind must be the majority's.
       if (membership === undefined || !isMajorityKind(membership, operation.version, operation.kind)) return false
@@ -61,6 +63,7 @@ export function mayPropose(
       return false
     case 'run':
     case 'repeat':
+    case 'setExecution':
       // These belong to `execution: 'leader'`. Under PBFT, the state changes only by commands that all members run.
       return false
     case 'retainKeys':

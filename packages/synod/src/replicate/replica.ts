@@ -14,6 +14,7 @@ import { Reads } from './calls/reads.ts'
 import { CatchUp } from './catch-up.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { ExecutionChoice } from './execution/choice.ts'
+import { ExecutionSwitch } from './execution/execution-switch.ts'
 import { OnEveryMember } from './execution/on-every-member.ts'
 import { OnLeader } from './execution/on-leader.ts'
 import { Effects, warnOfUnperformedEffects } from './leader/effects.ts'
@@ -141,6 +142,7 @@ export class Replica {
     const execution = new ExecutionChoice({ ...serving, handlers, holdUpgrade, onEveryMember, onLeader })
     this.onLeader = onLeader
     this.execution = execution
+    new ExecutionSwitch({ ...serving, execution }).start()
 
     this.proposer = new Proposer({ ...serving, execution, rejections, clock, isByzantine, timeout, keyRetention })
     new KeyRetention({ ...serving, clock }).start()

@@ -51,6 +51,8 @@ export class Signals {
   readonly changed: Signal = new Signal()
   /** With `execution: 'leader'`, a call has got its outcome, which is undefined if the call's session has expired. */
   readonly concluded: Signal<{ readonly call: CallIdentity; readonly outcome: Outcome | undefined }> = new Signal()
+  /** The replay of a run in the entry at this index has changed the rows otherwise than its command did. */
+  readonly replayDiffered: Signal<Index> = new Signal()
   /** A PBFT client's signed batch of commands, `text`, was applied. */
   readonly batchApplied: Signal<{ readonly text: string; readonly outcomes: readonly string[] }> = new Signal()
   /** The machine has reached a PBFT client's batch of queries, `text`, which may read the state now. */

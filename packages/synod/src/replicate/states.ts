@@ -34,8 +34,8 @@ export type StateName =
   /** It has caught up, and nothing holds back its work. */
   | 'serving'
   /**
-   * Its data has differed from a peer's, and no majority has decided between them. A marker file makes this state
-   * survive a restart (agreement/quarantine.ts).
+   * Its data has differed from a peer's, or its replay of a run from the command, and no majority has decided which is
+   * right. A marker file makes this state survive a restart (agreement/quarantine.ts).
    */
   | 'disputed'
   /**
@@ -51,7 +51,7 @@ export type StateName =
 // is listed.
 const upgradeDue = 'the level or the version must change first'
 const awaitsConfirmation = 'its data is not confirmed yet'
-const differenceFound = 'a comparison finds different data, and no majority for this replica’s'
+const differenceFound = 'a replay or a comparison finds a difference, and no majority has this replica’s data yet'
 const doubtEnded = 'a majority has the same data, or a member has gone back to a build that cannot compare'
 const snapshotInstalled = 'a peer’s snapshot has replaced its data'
 const closedMeanwhile = 'it could begin serving, but `close` was called meanwhile'

@@ -17,7 +17,7 @@ interface TransitionsParts {
    * Otherwise it is `comparing` if the data is merely unconfirmed, `disputed` if a peer's data has differed, or
    * `repairing` if the data is being replaced. `hint` suggests the cause of a difference.
    */
-  readonly comparison: Pick<Comparison, 'requiredState' | 'hint'>
+  readonly comparison: Pick<Comparison, 'requiredState' | 'hasReplayDiffered' | 'hint'>
   /** Raises the cluster level, which turns on the features of a new Synod release. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
   /** Switches the version of the user's machine. `isReady` says that this member's code can run the current one. */
@@ -83,7 +83,7 @@ export class Transitions {
 
   /** Why calls must wait. Undefined if they need not. */
   get obstacle(): string | undefined {
-    const { state, comparison, versionSwitch } = this.parts
+    const { state, versionSwitch } = this.parts
     switch (state.name) {
       case 'catchingUp':
         return this.whyNotCaughtUp()
@@ -94,10 +94,7 @@ export class Transitions {
       case 'comparing':
         return 'this member has restarted or received a snapshot, and a majority has not confirmed its state yet'
       case 'disputed':
-        return (
-          'a comparison has found different states, and a majority has not confirmed this member’s: start all ' +
-          `members. If they all run, repair or remove one whose state is wrong${comparison.hint()}`
-        )
+        return this.whyDisputed()
       case 'repairing':
         return 'this member is being repaired, and a majority has not confirmed its new state yet'
       case 'stopped':
@@ -106,6 +103,14 @@ export class Transitions {
       case 'closing':
         return undefined
     }
+  }
+
+  private whyDisputed(): string {
+    const { comparison } = this.parts
+    const finding = comparison.hasReplayDiffered
+      ? 'a command has changed other rows here than on the leader, and a majority has not confirmed this member’s state'
+      : 'a comparison has found different states, and a majority has not confirmed this member’s'
+    return `${finding}: start all members. If they all run, repair or remove one whose state is wrong${comparison.hint()}`
   }
 
   private whyNotCaughtUp(): string {

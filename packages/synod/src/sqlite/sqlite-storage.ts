@@ -20,6 +20,7 @@ import { checkNotEdited, fingerprintOf, initialInputs, previewOf, runMigrations 
 import { failureOf, orFail } from './node-sqlite.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
+import { totalOf } from './checksums/change-checksum.ts'
 import { RunningSum } from './checksums/running-sum.ts'
 
 /**
@@ -57,6 +58,7 @@ export class SqliteStorage<Command, Result, Effect>
     speculate: (work) => this.speculate(work),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes, inputs) => this.replay(writes, inputs),
+    rowSum: () => totalOf(this.connection.checksum),
   }
   private readonly migrations: readonly string[]
   /**

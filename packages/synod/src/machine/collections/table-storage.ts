@@ -58,6 +58,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     speculate: (work) => this.undoLog.speculate(work),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes) => forEachWrite(writes, (line) => this.replayWrite(line)),
+    rowSum: () => this.rowSum(),
   }
   private readonly definitions: readonly TablesDefinition[]
   private readonly checksum: Checksum
@@ -134,6 +135,12 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     } finally {
       this.recordedWrites = undefined
     }
+  }
+
+  private rowSum(): number {
+    let sum = 0
+    for (const tree of this.contents.trees.values()) sum = (sum + tree.sum) | 0
+    return sum
   }
 
   /** Repeats one write that the leader has recorded. */

@@ -86,3 +86,8 @@ export function readTexts(input: Reader): string[] {
   for (let left = input.count(bytesPerItemMin); left > 0; left--) texts.push(input.text())
   return texts
 }
+
+/** A later cluster level may append a field to an operation. Returns whether the operation that is being read has one. */
+export function hasLaterField(input: Reader): boolean {
+  return input.at < input.end
+}

@@ -14,11 +14,11 @@
  * | 1 | Level 0, without a version of the machine | |
  * | 2 | Level 0, with a version | `version`, `clock`, `kind` |
  * | 3 | Level 1 | `"finalized":true` |
- * | 4 | Level 2 and above | `level`, and possibly `lineage`, `keyRetention` and `lastRun` |
+ * | 4 | Level 2 and above | `level`, and possibly `lineage`, `keyRetention`, `lastRun` and `onLeaderAfter` |
  *
  * @module
  */
-import { Malformed } from '../../core/index.ts'
+import { Malformed, type Index } from '../../core/index.ts'
 import type { DigestSchedule } from '../digests/digest-schedule.ts'
 import type { WrittenSessions } from '../sessions.ts'
 import { StorageFailure } from '../storage.ts'
@@ -59,6 +59,8 @@ export interface Head {
    * Absent if something else has changed the state since.
    */
   readonly lastRun?: number
+  /** See `MachineState.onLeaderAfter`. Absent while commands run on every member. */
+  readonly onLeaderAfter?: Index | undefined
   /** Present if the head is followed by Synod's stored timers, idempotency keys, events or clients. */
   readonly hasPages?: true
 }
@@ -130,7 +132,8 @@ function isHead(head: unknown): head is Head {
   if (!isVersioned && (version !== undefined || clock !== undefined)) return false
   if (kind !== undefined && (!isVersioned || typeof kind !== 'string')) return false
 
-  const { lineage, keyRetention, lastRun } = head
+  const { lineage, keyRetention, lastRun, onLeaderAfter } = head
+  if (onLeaderAfter !== undefined && !Number.isSafeInteger(onLeaderAfter)) return false
   if (lastRun !== undefined && !Number.isSafeInteger(lastRun)) return false
   if (lineage !== undefined && typeof lineage !== 'string') return false
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false

@@ -56,13 +56,28 @@ export type Operation =
   /** Removes an _effect_, which is a command's request for an action outside the cluster, once it is performed. */
   | { readonly type: 'performed'; readonly effect: number }
   | { readonly type: 'digest'; readonly digest: Digest }
-  /** Switches to a version of the user's machine. `kind` is how that version stores its state, such as `sqlite`. */
-  | { readonly type: 'upgrade'; readonly version: number; readonly time: number; readonly kind: string }
+  | UpgradeOperation
+  /** Sets where commands run from now on. It does nothing unless the user's machine still has this version. */
+  | { readonly type: 'setExecution'; readonly execution: WayOfExecution; readonly version: number }
   /** Raises the cluster level. */
   | { readonly type: 'raise'; readonly level: number }
   /** What a malformed or unknown note is decoded as. Every release skips it. */
   | { readonly type: 'nothing' }
   | Note
+
+/** Where commands run: on the leader alone, or on all members. These are the values of the option `execution`. */
+export type WayOfExecution = 'leader' | 'all'
+
+/** Switches to a version of the user's machine. */
+export interface UpgradeOperation {
+  readonly type: 'upgrade'
+  readonly version: number
+  readonly time: number
+  /** How that version stores its state, such as `sqlite`. */
+  readonly kind: string
+  /** Where that version's commands run. If it is absent, that stays as it is. It needs the rule `loggedExecution`. */
+  readonly execution?: WayOfExecution | undefined
+}
 
 /** The source of `Date.now()`, `Math.random()` and their like in an entry's commands. It must come first. */
 export interface InputsOperation {
@@ -147,6 +162,11 @@ export interface RunOperation {
   /** The effects that it requested, each encoded by `encodeValue`. */
   readonly effects: readonly string[]
   readonly requested: Requested
+  /**
+   * What the command has added to the storage's row checksum, as an unsigned 32-bit integer. A replay must add the same.
+   * It needs the rule `checkedRuns`.
+   */
+  readonly rowSumChange?: number | undefined
 }
 
 /** The timers and events that one command has requested. They take effect only if it is applied. */

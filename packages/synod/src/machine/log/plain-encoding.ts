@@ -10,10 +10,9 @@
  * @module
  */
 import type { Reader, Writer } from '../../core/index.ts'
-import { readTexts } from './fields.ts'
-import { writeTexts } from './fields.ts'
+import { hasLaterField, readTexts, writeTexts } from './fields.ts'
 import type { Rule } from './levels.ts'
-import type { Operation } from './operations.ts'
+import type { Operation, WayOfExecution } from './operations.ts'
 import { readCommand, writeCommand } from './plain-command.ts'
 import { readDetailedDigest, writeDetailedDigest } from './plain-digest.ts'
 import { readRun, writeRun } from './run-encoding.ts'
@@ -57,12 +56,16 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     kind: 6,
     needs: undefined,
     // The operation's own field `kind` is not the first byte. It says how the machine stores its state, as in 'sqlite'.
-    write: (out, { version, time, kind }) => {
+    write: (out, { version, time, kind, execution }) => {
       out.u53(version)
       out.u53(time)
       out.text(kind)
+      if (execution !== undefined) writeExecution(out, execution)
     },
-    read: (input) => ({ type: 'upgrade', version: input.u53(), time: input.u53(), kind: input.text() }),
+    read: (input) => {
+      const upgrade = { type: 'upgrade', version: input.u53(), time: input.u53(), kind: input.text() } as const
+      return hasLaterField(input) ? { ...upgrade, execution: readExecution(input) } : upgrade
+    },
   },
   // Runs the earliest timer. `isAmongDialects` says that the members' libraries, such as SQLite, behave differently.
   fire: {
@@ -213,7 +216,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     },
     read: (input) => ({ type: 'attemptTimers', executor: input.u53(), names: readTexts(input) }),
   },
-  // The last two hold a batch of calls from a PBFT client.
+  // These two hold a batch of calls from a PBFT client.
   signedCommands: {
     kind: 25,
     needs: 'signedBatches',
@@ -229,6 +232,15 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
     write: (out, { text }) => out.text(text),
     read: (input) => ({ type: 'orderedQueries', text: input.text() }),
   },
+  setExecution: {
+    kind: 27,
+    needs: 'loggedExecution',
+    write: (out, { execution, version }) => {
+      writeExecution(out, execution)
+      out.u53(version)
+    },
+    read: (input) => ({ type: 'setExecution', execution: readExecution(input), version: input.u53() }),
+  },
 }
 
 const encodingsByKind = new Map<number, Encoding<Operation>>(
@@ -242,6 +254,14 @@ export function encodingOf(type: PlainOperation['type']): Encoding<Operation> {
 
 export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
   return encodingsByKind.get(kind)
+}
+
+function writeExecution(out: Writer, execution: WayOfExecution): void {
+  out.flag(execution === 'leader')
+}
+
+function readExecution(input: Reader): WayOfExecution {
+  return input.flag() ? 'leader' : 'all'
 }
 
 function writeNumbers(out: Writer, numbers: readonly number[]): void {

@@ -9,7 +9,16 @@
  */
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import type { TimedRow } from '../system/row-text.ts'
-import { commandParts, partsOf, readClient, readKey, readTexts, writeParts, writeTexts } from './fields.ts'
+import {
+  commandParts,
+  hasLaterField,
+  partsOf,
+  readClient,
+  readKey,
+  readTexts,
+  writeParts,
+  writeTexts,
+} from './fields.ts'
 import type { Requested, RunOperation } from './operations.ts'
 
 /**
@@ -32,6 +41,7 @@ export function writeRun(out: Writer, run: RunOperation): void {
   writeTexts(out, run.effects)
   writeTimers(out, run.requested.timers)
   writeTexts(out, run.requested.events)
+  if (run.rowSumChange !== undefined) out.u32(run.rowSumChange)
 }
 
 export function readRun(input: Reader): RunOperation {
@@ -46,6 +56,7 @@ export function readRun(input: Reader): RunOperation {
     writes: input.text(),
     effects: readTexts(input),
     requested: { timers: readTimers(input), events: readTexts(input) },
+    rowSumChange: hasLaterField(input) ? input.u32() : undefined,
   }
 }
 

@@ -21,7 +21,7 @@ import { sumOfTimer } from '../system/timer-tables.ts'
 import type { TimerRunner } from '../timer-runner.ts'
 import { randomOf } from '../transaction.ts'
 import { decodeValue } from '../values.ts'
-import type { WriteRecorder } from './write-recorder.ts'
+import { rowSumChangeSince, type WriteRecorder } from './write-recorder.ts'
 
 const noRecorderMessage =
   "the log has the writes of a command that ran with `execution: 'leader'`, but this machine cannot apply them: pass " +
@@ -97,8 +97,15 @@ export class RunApplier {
     // `attemptChange` makes the writes tentatively. If they are rejected, it rolls them back and returns the error.
     // That happens only if a member's state or library differs from the leader's, and the members then vote on whether
     // the run counts as applied or as rejected.
+    const rowSumBefore = recorder.rowSum()
     const failure = this.runner.attemptChange(place, () => recorder.replay(run.writes, inputs))
     if (failure !== undefined) return failure
+
+    // A replay that differs from the command is kept all the same, because the caller may already have its result from
+    // another member. The difference is reported before the commit, so that nothing is served from the new state.
+    const isChecked = run.rowSumChange !== undefined
+    if (isChecked && rowSumChangeSince(rowSumBefore, recorder) !== run.rowSumChange)
+      this.parts.observer?.replayDiffered?.(entry.index)
 
     // The replay is accepted. The command itself may still have thrown on the leader, which the run records. If not,
     // commit the writes, together with the command's effects, and its timers and events (`requested`).

@@ -32,7 +32,7 @@ import { sumOfTimer } from '../system/timer-tables.ts'
 import { thrownOf } from '../thrown.ts'
 import { randomOf, Transaction } from '../transaction.ts'
 import { decodeValue, encodeValue } from '../values.ts'
-import type { WriteRecorder } from './write-recorder.ts'
+import { rowSumChangeSince, type WriteRecorder } from './write-recorder.ts'
 import { Writes } from './writes.ts'
 
 export interface SpeculationParts {
@@ -52,7 +52,7 @@ export interface SpeculationParts {
 }
 
 /** What a command has done: its outcome, its writes, and the effects, timers and events that it has requested. */
-type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested'>
+type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested' | 'rowSumChange'>
 
 const nothingRequested: Requested = { timers: [], events: [] }
 
@@ -164,8 +164,11 @@ export class Speculation {
 
     try {
       const writes = new Writes()
+      const rowSumBefore = this.recorder.rowSum()
       const answer = this.recorder.record(command, transaction.contextFor(stamp), writes)
-      const changes = changesOf(transaction, answer, writes)
+
+      const rowSumChange = state.rules.checkedRuns ? rowSumChangeSince(rowSumBefore, this.recorder) : undefined
+      const changes = changesOf(transaction, answer, writes, rowSumChange)
       state.storage.commit()
       return changes
     } catch (error) {
@@ -181,17 +184,23 @@ export class Speculation {
 
   /** Describes the changes as the run that follows all earlier ones. `subject` names its call or timer. */
   private append(subject: RunOperation['subject'], stamp: number, changes: Changes): RunOperation {
-    const { outcome, writes, effects, requested } = changes
+    const { outcome, writes, effects, requested, rowSumChange } = changes
     const { version } = this.parts.state
     const basis = this.stamp
 
     this.stamp = stamp
-    return { type: 'run', basis, version, stamp, subject, time: this.now, outcome, writes, effects, requested }
+    const time = this.now
+    return { type: 'run', basis, version, stamp, subject, time, outcome, writes, effects, requested, rowSumChange }
   }
 }
 
 /** Collects what a command has done. Throws if that cannot be encoded, or does not fit into a log entry. */
-function changesOf(transaction: Transaction, answer: unknown, writes: Writes): Changes {
+function changesOf(
+  transaction: Transaction,
+  answer: unknown,
+  writes: Writes,
+  rowSumChange: number | undefined,
+): Changes {
   const outcome = answerText(answer)
   const effects = transaction.effects?.map((effect) => encodeValue(effect, 'effect')) ?? []
   const requested = transaction.requests ?? nothingRequested
@@ -201,7 +210,7 @@ function changesOf(transaction: Transaction, answer: unknown, writes: Writes): C
   for (const timer of requested.timers) otherTexts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
 
   const encodedWrites = writes.textIfFitsWith(otherTexts)
-  return { outcome, writes: encodedWrites, effects, requested }
+  return { outcome, writes: encodedWrites, effects, requested, rowSumChange }
 }
 
 /**

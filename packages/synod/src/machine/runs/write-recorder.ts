@@ -16,6 +16,16 @@ export interface WriteRecorder {
    * than it had on the leader.
    */
   replay(writes: string, inputs: Pick<CommandContext, 'now' | 'random'>): void
+  /**
+   * A 32-bit checksum of the rows, including tentative changes. It must cost little, because it is read for every run.
+   * Only its changes are compared, and equal writes to equal states must change it alike on every member.
+   */
+  rowSum(): number
+}
+
+/** Returns what has been added to the recorder's row checksum since it had the value `before`. */
+export function rowSumChangeSince(before: number, recorder: WriteRecorder): number {
+  return (recorder.rowSum() - before) >>> 0
 }
 
 /** A storage that can record writes. */

@@ -1,4 +1,4 @@
-import type { FaultModel, Logger } from '../../core/index.ts'
+import type { FaultModel, Index, Logger } from '../../core/index.ts'
 import type { Digest, ReplicatedMachine } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import type { CatchUp } from '../catch-up.ts'
@@ -109,6 +109,7 @@ export class Comparison {
 
     // A command has had another outcome here than before a restart, or than on the majority.
     signals.contradicted.on(({ message, isSaved }) => this.divergedHalt.haltForWrongOutcome(message, isSaved))
+    signals.replayDiffered.on((index) => this.onReplayDiffered(index))
     signals.statusChanged.on(this.judgeAlarm.soon)
     signals.progressed.on(() => this.requests.checkSoon())
     state.changed.on(() => this.onStateChanged())
@@ -131,6 +132,11 @@ export class Comparison {
   /** The state that the replica must stay in until a majority confirms its data, or undefined if it may serve. */
   get requiredState(): 'comparing' | 'disputed' | 'repairing' | undefined {
     return this.gate.requiredState
+  }
+
+  /** Whether the member waits for a comparison because the replay of a run has differed from its command. */
+  get hasReplayDiffered(): boolean {
+    return this.gate.replayDifferedAt !== undefined
   }
 
   /** Returns likely causes, to append to a message about a divergence. */
@@ -162,6 +168,25 @@ export class Comparison {
     this.requests.skipPause()
     this.requests.checkSoon()
     this.judgeAlarm.soon()
+  }
+
+  /**
+   * Either this member's state or the leader's is wrong, or the storage has not recorded what the command did. Only a
+   * comparison can tell which, so one begins at once, and this member serves nothing until it has ended.
+   */
+  private onReplayDiffered(index: Index): void {
+    const { signals, log } = this.parts
+    if (!this.hasReplayDiffered)
+      log.error(
+        `a command at index ${index} has changed other rows here than it did on the leader: this member waits for a ` +
+          `comparison with its peers. The command stays applied, so check the data that it has written${this.hint()}`,
+        { index },
+      )
+
+    this.gate.doubtReplay(index)
+    this.requests.markUnsettled()
+    this.requests.skipPause()
+    signals.progressed.emit()
   }
 
   /**

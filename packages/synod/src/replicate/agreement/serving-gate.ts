@@ -35,12 +35,13 @@ const byzantineElectionTimeouts = 5
 
 /**
  * The members compare their states by putting checksums of them, called _reports_, into the log. This class keeps a
- * member from serving calls until such a comparison has confirmed its state. There are three reasons to wait:
+ * member from serving calls until such a comparison has confirmed its state. There are four reasons to wait:
  *
  * | Reason                                         | Kept in                     | Replica's state |
  * | ---------------------------------------------- | --------------------------- | --------------- |
  * | It has started, or installed a peer's snapshot | `isUnproven`, in memory     | `comparing`     |
  * | Its state has differed from a peer's           | `quarantine.doubt`, on disk | `disputed`      |
+ * | A replay has differed from its command         | `quarantine.doubt`, on disk | `disputed`      |
  * | It is being repaired from its peers            | `quarantine.doubt`, on disk | `repairing`     |
  *
  * A comparison is about the states at one log index. For example, a restarted member has caught up at index 100. A
@@ -49,6 +50,8 @@ const byzantineElectionTimeouts = 5
 export class ServingGate {
   /** True after a start, and after a peer's snapshot, until the state is confirmed or the member begins to serve. */
   isUnproven = true
+  /** The newest entry in which a replay has differed from its command, until a comparison has confirmed the state. */
+  replayDifferedAt: Index | undefined
   private readonly parts: GateParts
   /** Makes the owner call `openIfByzantineWaitIsOver` again. */
   private readonly alarm: Alarm
@@ -90,7 +93,7 @@ export class ServingGate {
 
   /** Whether a comparison at this index is recent enough to end the wait. */
   isRecent(index: Index): boolean {
-    return index > this.doubtedThrough
+    return index > this.doubtedThrough && index >= (this.replayDifferedAt ?? 0)
   }
 
   /**
@@ -121,6 +124,12 @@ export class ServingGate {
     this.parts.quarantine.suspect()
   }
 
+  /** Suspends calls until a comparison covers the entry at `index`, in which the replay of a run has differed. */
+  doubtReplay(index: Index): void {
+    this.replayDifferedAt = index
+    this.parts.quarantine.suspect()
+  }
+
   /** Called when a majority shares this member's state at this index. Ends the wait, unless the index is too old. */
   confirm(index: Index): void {
     const { guard, quarantine, log } = this.parts
@@ -130,6 +139,7 @@ export class ServingGate {
     if (quarantine.doubt === 'repairing') guard.discardReports(this.doubtedThrough)
     if (quarantine.doubt !== undefined) log.info('a majority has confirmed this member’s state')
     quarantine.confirm()
+    this.replayDifferedAt = undefined
     this.isUnproven = false
   }
 

@@ -58,3 +58,8 @@ export function unconfirmed({ message }: Thrown): Unknown {
     { code: 'timeout' },
   )
 }
+
+/** The command has an outcome on this member, but the member's state is still in doubt at the call's deadline. */
+export function doubted(why: string | undefined): Unknown {
+  return new Unknown(`the command may have been applied, but its result is withheld: ${why}`, { code: 'timeout' })
+}

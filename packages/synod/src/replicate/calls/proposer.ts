@@ -14,7 +14,7 @@ import { commandRulesFor } from './command-rules.ts'
 import { checkCommandSize } from './command-size.ts'
 import { CommandsInFlight } from './commands-in-flight.ts'
 import { NumberedCommand, type Session } from './numbered-command.ts'
-import { forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
+import { doubted, forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
 import { Proposal } from './proposal.ts'
 import { Queue } from './queue.ts'
 
@@ -83,6 +83,8 @@ export class Proposer {
   private readonly inFlight = new CommandsInFlight()
   /** Attempts that have failed inside the member. `advance` retries them outside it. */
   private readonly failures: (readonly [NumberedCommand, Failure])[] = []
+  /** Outcomes that have arrived while this member's state was in doubt, oldest first. Their commands stay in flight. */
+  private readonly withheld = new Queue<readonly [NumberedCommand, Outcome]>()
   /** Undefined until a session has been opened through the log, and again after it has expired. */
   private session: Session | undefined
   private isOpening = false
@@ -160,6 +162,7 @@ export class Proposer {
     if (this.failures.length > 0) this.retryFailures()
     const { refusal } = this.member
     if (refusal !== undefined) return this.failAll(refusal)
+    if (this.withheld.length > 0) this.reviewWithheld()
     if (this.unsent.length === 0) return
 
     const { session } = this
@@ -298,9 +301,37 @@ export class Proposer {
    * - `forgotten`: The command was applied, but its result was not kept, for example because it was too long.
    */
   applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
+    if (outcome === undefined) return this.onSessionExpired(numbered)
+    if (!this.parts.state.isDoubted) return this.report(numbered, outcome)
+
+    this.withheld.push([numbered, outcome])
+    this.alarm.soon()
+  }
+
+  /** Reports the withheld outcomes once the doubt has ended. Until then, their callers wait up to their deadlines. */
+  private reviewWithheld(): void {
+    const { state, transitions } = this.parts
+    const now = this.member.now()
+
+    for (let oldest = this.withheld.first; oldest !== undefined; oldest = this.withheld.first) {
+      const [numbered, outcome] = oldest
+      const { proposal } = numbered
+      if (state.isDoubted && now < proposal.until) return this.alarm.at(proposal.until)
+
+      this.withheld.shift()
+      if (state.isDoubted) {
+        this.retire(numbered)
+        proposal.reject(doubted(transitions.obstacle))
+      } else {
+        this.report(numbered, outcome)
+      }
+    }
+  }
+
+  /** Gives a command's outcome to its caller. */
+  private report(numbered: NumberedCommand, outcome: Outcome): void {
     const { proposal } = numbered
     this.retire(numbered)
-    if (outcome === undefined) return this.onSessionExpired(numbered)
 
     switch (outcome.type) {
       case 'answer':
@@ -318,6 +349,8 @@ export class Proposer {
   /** This attempt was not applied. Unless an earlier one may have been, the command is queued for a new session. */
   private onSessionExpired(numbered: NumberedCommand): void {
     const { proposal } = numbered
+    this.retire(numbered)
+
     // `unknown` is set if an earlier attempt has ended without a known outcome.
     if (numbered.unknown !== undefined) return proposal.reject(forgotten(undefined))
 

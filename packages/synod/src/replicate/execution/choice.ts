@@ -1,5 +1,5 @@
 import { membersOf, type Logger, type Membership } from '../../core/index.ts'
-import type { Handlers, MachineState } from '../../machine/index.ts'
+import type { Handlers, MachineState, WayOfExecution } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
 import { leaderExecutionFeature } from '../leader/published.ts'
 import type { LocalMember } from '../local-member.ts'
@@ -17,7 +17,7 @@ interface ChoiceParts {
    * `rules` has the features of Synod that the cluster has turned on. `version` is that of the user's machine, and
    * `commands` counts the commands that it has applied. `recorder` exists if its storage can record a command's writes.
    */
-  readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder'>
+  readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder' | 'execution'>
   /** The commands that the user's machine declares. Undefined if the machine has a single `apply` function instead. */
   readonly handlers: Handlers | undefined
   /** The option with which an operator postpones finalizing a Synod upgrade. */
@@ -32,8 +32,9 @@ interface ChoiceParts {
  * Chooses where the next command or timer runs. By default, every member runs it. With the machine option
  * `execution: 'leader'`, only the leader does, and the others apply its writes.
  *
- * The answer can change during a deployment, so callers ask again for each command. It is safe for two members to
- * choose differently.
+ * The answer can change during a deployment, so callers ask again for each command. Two members may choose differently.
+ * That is safe, because the log has the last word: while it says that commands run on the leader, a command that was
+ * proposed for every member is skipped, and its proposer asks again.
  */
 export class ExecutionChoice {
   private readonly parts: ChoiceParts
@@ -56,7 +57,7 @@ export class ExecutionChoice {
   }
 
   /**
-   * Whether the option asks for commands to run on the leader, on this member or on any other.
+   * Whether the log, or the option on any member, asks for commands to run on the leader.
    *
    * One member with the option decides for all. Suppose instead that each member followed only its own option during a
    * deployment. The leader runs a command, and the writes count only if the state is still the same when they reach the
@@ -64,8 +65,31 @@ export class ExecutionChoice {
    * its command again, and might never get it through.
    */
   get isLeaderRequested(): boolean {
-    const { member, handlers } = this.parts
-    return handlers !== undefined && (handlers.runsOnLeader || anyMemberHasOption(member.status.membership))
+    const { member, machine, handlers } = this.parts
+    if (handlers === undefined) return false
+    return machine.execution === 'leader' || this.hasOption || anyMemberHasOption(member.status.membership)
+  }
+
+  /**
+   * The way of execution that the log should record. Undefined if it should stay as it is.
+   *
+   * Only an option that a member has published turns execution on the leader on, and it goes off only once none has.
+   * So two leaders with different code cannot undo each other's entries.
+   */
+  get wanted(): WayOfExecution | undefined {
+    const { member, onLeader } = this.parts
+    if (!anyMemberHasOption(member.status.membership)) return this.hasOption ? undefined : 'all'
+
+    return onLeader !== undefined && this.canVersionRunOnLeader ? 'leader' : undefined
+  }
+
+  /**
+   * Whether this member's machine has the option. Until the cluster has switched to its newest version, the option of
+   * the running version counts too, because that version's commands may be unfit to run on every member.
+   */
+  private get hasOption(): boolean {
+    const { machine, handlers } = this.parts
+    return handlers?.runsOnLeader === true || handlers?.at(machine.version)?.runsOnLeader === true
   }
 
   /**

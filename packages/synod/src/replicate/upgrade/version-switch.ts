@@ -1,5 +1,5 @@
 import { isError, messageOf, present, Rejected, type Logger } from '../../core/index.ts'
-import type { MachineCode, MachineState } from '../../machine/index.ts'
+import { handlersOf, type MachineCode, type MachineState, type WayOfExecution } from '../../machine/index.ts'
 import type { Alarm } from '../alarm.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
 import type { LocalMember } from '../local-member.ts'
@@ -28,7 +28,15 @@ interface VersionSwitchParts {
   readonly code: MachineCode
   readonly machine: Pick<
     MachineState,
-    'version' | 'commands' | 'isSupported' | 'awaitsMigration' | 'sessions' | 'rules' | 'storage'
+    | 'version'
+    | 'commands'
+    | 'isSupported'
+    | 'awaitsMigration'
+    | 'sessions'
+    | 'rules'
+    | 'storage'
+    | 'execution'
+    | 'recorder'
   >
   readonly signals: Signals
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
@@ -118,13 +126,25 @@ export class VersionSwitch {
     // The migration needs the time. `clock.read()` sets `clock.reading`, or returns false if this member's clock has to
     // be verified first.
     const awaitsClock = isAllowed && !clock.read()
-    if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
+    if (isAllowed && !awaitsClock) {
+      const execution = this.executionAt(version)
+      await member.submit({ type: 'upgrade', version, time: clock.reading, kind, execution })
+    }
 
     this.isProposing = false
     // The signal `clockChecked` calls `advance` again once the clock is verified, so that case needs no alarm.
     if (awaitsClock) return
     this.nextAttempt = member.now() + retryMs
     this.alarm.at(this.nextAttempt)
+  }
+
+  /** Returns the way of execution that a switch to this version must record, or undefined if it need not record any. */
+  private executionAt(version: number): WayOfExecution | undefined {
+    const { machine, code } = this.parts
+    if (!machine.rules.loggedExecution) return undefined
+
+    if (handlersOf(code.machine)?.at(version)?.runsOnLeader === true) return 'leader'
+    return machine.execution === 'leader' ? 'all' : undefined
   }
 
   /**

@@ -171,6 +171,7 @@ function passesWholeText(db: DatabaseSync): boolean {
   return db.prepare('SELECT synod_row(char(97, 0, 98)) AS found').get()?.['found'] === 1
 }
 
-function totalOf({ sum, wholeSum, correction }: RowSums): number {
+/** Combines the three checksums into one, which has neither flaw. */
+export function totalOf({ sum, wholeSum, correction }: RowSums): number {
   return (sum + wholeSum + correction) >>> 0
 }

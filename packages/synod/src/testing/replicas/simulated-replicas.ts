@@ -177,6 +177,10 @@ export class SimulatedReplicas<
       timeout: 30_000,
     })
 
+    replica.signals.replayDiffered.on((index) => {
+      this.fault ??= `${self}: the writes of a command at index ${index} have changed other rows than the command did`
+    })
+
     this.replicas.set(self, replica)
     this.handles.set(self, this.handleOf(self, replica))
     return replica.member

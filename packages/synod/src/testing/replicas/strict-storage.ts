@@ -109,6 +109,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       speculate: (work) => this.speculate(recorder, work),
       record: (command, context, writes) => this.record(recorder, command, context, writes),
       replay: (writes, inputs) => this.replay(recorder, writes, inputs),
+      rowSum: () => recorder.rowSum(),
     }
   }
 

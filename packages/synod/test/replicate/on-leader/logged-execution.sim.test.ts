@@ -1,0 +1,121 @@
+import { expect, test } from 'vitest'
+import { collections, versioned } from '../../../src/api/index.ts'
+import { simulateReplicas } from '../../../src/testing/replicas/simulate-replicas.ts'
+import { createIdPool, salesInTables, salesSchema, withoutFaults } from '../../fixtures/replicate/sales-deployment.ts'
+
+// The log records whether commands run on every member or on the leader. So code that is written for the leader never
+// runs on every member: not in a replay, and not for a command that was in flight when the way of execution changed.
+
+const immutableSales = versioned({
+  initial: (): string[] => [],
+  commands: { sell: (sales, item: string) => [...sales, item] },
+})
+
+/** Version 2 of `immutableSales`. Its command appends an ID on which members would not agree. */
+function convertedSales() {
+  const pooledId = createIdPool()
+  return collections(salesSchema, {
+    execution: 'leader',
+    version: 2,
+    previous: immutableSales,
+    rollout: { from: 1, to: 2, commands: { sell: true } },
+    migrate({ sales }, old) {
+      for (const [index, item] of old.entries()) sales.set(index, item)
+    },
+    commands: { sell: ({ sales }, item: string) => sales.set(sales.size, `${item} ${pooledId()}`) },
+    queries: { sales: ({ sales }) => Array.from(sales, ([, text]) => text) },
+  })
+}
+
+test.each(['raft', 'multi-paxos'] as const)(
+  'calls in flight at a switch to a version for the leader run there, with %s',
+  async (engine) => {
+    const options = { ...withoutFaults, engine, machine: convertedSales(), upgradeFrom: immutableSales }
+
+    await simulateReplicas(options, async (replicas) => {
+      await replicas.replica('a').commands.sell('first')
+      for (const member of ['a', 'b']) {
+        replicas.deploy(member)
+        await replicas.replica(member).read()
+      }
+
+      replicas.deploy('c')
+      const items = ['first']
+      const calls: Promise<unknown>[] = []
+      while (replicas.replica('a').version < 2 || replicas.replica('b').version < 2) {
+        for (const member of ['a', 'b']) {
+          items.push(`item${items.length}`)
+          calls.push(replicas.replica(member).commands.sell(items.at(-1)!))
+        }
+        await replicas.sleep(1)
+      }
+      await Promise.all(calls)
+
+      const stored = await replicas.replica('c').queries.sales()
+      expect(stored.map((text) => text.split(' ')[0]!).toSorted()).toEqual(items.toSorted())
+    })
+  },
+)
+
+test('while an upgrade of Synod is held, the switch to the first version for the leader waits', async () => {
+  const holding = new Set(['a', 'b', 'c'])
+  const options = { ...withoutFaults, holding, machine: convertedSales(), upgradeFrom: immutableSales }
+
+  await simulateReplicas(options, async (replicas) => {
+    await replicas.replica('a').commands.sell('tea')
+    for (const member of replicas.members) replicas.deploy(member)
+    await replicas.sleep(5000)
+    const versionWhileHeld = replicas.replica('a').version
+
+    await replicas.replica('a').finalizeUpgrade()
+    await replicas.sleep(5000)
+
+    expect(versionWhileHeld).toBe(1)
+    expect(replicas.replica('a').version).toBe(2)
+  })
+})
+
+test('a version for the leader stays there while the next one, for every member, waits for its switch', async () => {
+  const pooledId = createIdPool()
+  const previous = salesInTables('leader', pooledId)
+  const next = collections(salesSchema, {
+    version: 2,
+    previous,
+    rollout: { from: 1, to: 2, commands: { sell: true } },
+    migrate() {
+      throw new Error('this migration has a bug')
+    },
+    commands: { sell: ({ sales }, _sale: { item: string }) => void sales.set(sales.size, 'sale') },
+    queries: { sales: ({ sales }) => Array.from(sales, ([, text]) => text) },
+  })
+
+  await simulateReplicas({ ...withoutFaults, machine: next, upgradeFrom: previous }, async (replicas) => {
+    await replicas.replica('a').commands.sell({ item: 'tea' })
+    await expect(replicas.upgrade()).rejects.toThrow('this migration has a bug')
+    await replicas.sleep(2000)
+
+    await replicas.replica('a').commands.sell({ item: 'tea' })
+
+    expect(await replicas.replica('b').queries.sales()).toHaveLength(2)
+  })
+})
+
+test('once commands run on the leader, no restart replays one that ran on every member', async () => {
+  const turnedOn = salesInTables('leader', () => 'old')
+  const fixed = salesInTables('leader', () => 'fixed')
+
+  await simulateReplicas({ ...withoutFaults, machine: salesInTables('all', () => 'old') }, async (replicas) => {
+    await replicas.replica('a').commands.sell({ item: 'tea' })
+
+    // `deploy` kills a member, which therefore saves nothing on its way down.
+    for (const machine of [turnedOn, fixed]) {
+      for (const member of replicas.members) {
+        replicas.deploy(member, machine)
+        await replicas.replica(member).read()
+      }
+      await replicas.sleep(2000)
+    }
+
+    expect(await replicas.replica('c').queries.sales()).toEqual(['old 0'])
+  })
+})
