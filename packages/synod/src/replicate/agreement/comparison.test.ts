@@ -70,3 +70,31 @@ test('at cluster level 2, a member asks for its comparison even if no peer has a
   // The state is confirmed, so the member must have asked.
   expect(comparison.requiredState).toBeUndefined()
 })
+
+test('a replay that differs starts a comparison without a pause, even if the state was compared before', async () => {
+  const member = new ComparingMember()
+  const comparison = await member.start()
+  member.state.enter('serving')
+  await member.runUntil(3000)
+
+  member.signals.replayDiffered.emit(member.applied)
+  expect(comparison.requiredState).toBe('disputed')
+  // This is long enough for a digest, and far shorter than the pause.
+  await member.runUntil(3100)
+
+  expect(member.comparisonsRequested).toBe(1)
+  expect(comparison.requiredState).toBeUndefined()
+})
+
+test('a comparison from before a replay that differs does not confirm the state', async () => {
+  const member = new ComparingMember()
+  const comparison = await member.start()
+  member.state.enter('serving')
+
+  const indexAfterComparisons = 1000
+  member.signals.replayDiffered.emit(indexAfterComparisons)
+  await member.runUntil(3000)
+
+  expect(member.comparisonsRequested).toBeGreaterThan(0)
+  expect(comparison.requiredState).toBe('disputed')
+})

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { adder, encoded, FilteredLog, votersWith } from '../../../test/fixtures/replicate/filtered-log.ts'
 import { bytesAt } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { MachineCode } from '../../machine/index.ts'
+import { versioned } from '../../machine/versioned.ts'
 import { featuresOf } from './features.ts'
 import { versionsFeature } from './versions.ts'
 
@@ -58,4 +59,19 @@ test('a Byzantine member cannot halt the others with a level that none of them k
   log.append('d', encoded({ type: 'raise', level: 2 }))
 
   expect(log.append('d', bytesAt(2, { type: 'raise', level: 99 }))).toBe('skipped')
+})
+
+test('a Byzantine member cannot make the others skip all commands, by having them run on the leader', () => {
+  const machine = versioned({ version: 1, initial: () => 0, apply: (count: number) => count + 1 })
+  const features = featuresOf(new MachineCode(machine), { ...otherSettings, versions: [1], consentedLevel: 3 })
+  const log = new FilteredLog(machine)
+  log.membership = votersWith({ a: features, b: features, c: features, d: features })
+  log.append('d', encoded({ type: 'raise', level: 2 }))
+  log.append('d', bytesAt(2, { type: 'raise', level: 3 }))
+  expect(log.machine.state.level).toBe(3)
+
+  const upgrade = { type: 'upgrade', version: 1, time: 0, kind: 'plain' } as const
+  expect(log.append('d', bytesAt(3, { type: 'setExecution', execution: 'leader', version: 0 }))).toBe('skipped')
+  expect(log.append('d', bytesAt(3, { ...upgrade, execution: 'leader' }))).toBe('skipped')
+  expect(log.append('d', bytesAt(3, upgrade))).toBe('admitted')
 })

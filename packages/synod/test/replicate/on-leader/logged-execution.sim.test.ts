@@ -100,22 +100,18 @@ test('a version for the leader stays there while the next one, for every member,
   })
 })
 
-test('once commands run on the leader, no restart replays one that ran on every member', async () => {
-  const turnedOn = salesInTables('leader', () => 'old')
-  const fixed = salesInTables('leader', () => 'fixed')
-
-  await simulateReplicas({ ...withoutFaults, machine: salesInTables('all', () => 'old') }, async (replicas) => {
+test('the log records when a deployment turns the option on and off, even if no command follows', async () => {
+  await simulateReplicas({ ...withoutFaults, machine: salesInTables('all', () => 'sale') }, async (replicas) => {
     await replicas.replica('a').commands.sell({ item: 'tea' })
 
-    // `deploy` kills a member, which therefore saves nothing on its way down.
-    for (const machine of [turnedOn, fixed]) {
-      for (const member of replicas.members) {
-        replicas.deploy(member, machine)
-        await replicas.replica(member).read()
-      }
+    for (const execution of ['leader', 'all'] as const) {
+      const machine = salesInTables(execution, () => 'sale')
+      replicas.deploy('c', machine)
+      await replicas.replica('c').read()
       await replicas.sleep(2000)
-    }
 
-    expect(await replicas.replica('c').queries.sales()).toEqual(['old 0'])
+      const recorded = Array.from(replicas['replicas'].values(), (replica) => replica.machine.state.execution)
+      expect(recorded).toEqual([execution, execution, execution])
+    }
   })
 })
