@@ -84,8 +84,12 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   // call. For index 2, that call gets the first three migrations, and is told that two of them are done. As in a new
   // cluster, the number of migrations that are done is also the seed of the next one's random numbers.
   const runRange = (from: number, to: number): void => {
-    for (let doneCount = from; doneCount < to; doneCount++)
-      runMigrations(connection, migrations.slice(0, doneCount + 1), doneCount, initialInputs(doneCount))
+    try {
+      for (let doneCount = from; doneCount < to; doneCount++)
+        runMigrations(connection, migrations.slice(0, doneCount + 1), doneCount, initialInputs(doneCount))
+    } catch (error) {
+      throw withAdvice(error)
+    }
   }
 
   connection.begin()
@@ -96,6 +100,20 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   runRange(version, migrations.length)
   connection.undo()
   return connection
+}
+
+/** SQLite's errors for a migration that creates one of SQLite's own tables, or one of a full-text or R*Tree index. */
+const createsInternalTable =
+  /reserved for internal use|_(?:data|idx|content|docsize|config|segments|segdir|stat|node|parent|rowid)['"]? already exists/
+
+/** Explains the error of a migration that was copied from the output of `.schema`. */
+function withAdvice(error: unknown): unknown {
+  if (!isError(error) || !createsInternalTable.test(error.message)) return error
+
+  const advice =
+    'If the migration is the output of `.schema`, remove the tables that SQLite creates by itself: `sqlite_sequence`, ' +
+    '`sqlite_stat1`, and those that belong to a virtual table'
+  return new Error(`${error.message}. ${advice}`, { cause: error.cause })
 }
 
 /**

@@ -9,6 +9,7 @@
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
+import { sharedWeakMap } from '../core/index.ts'
 import type { ReadonlyDatabase } from './database.ts'
 import { tokensOf } from './statements/sql-tokens.ts'
 
@@ -31,7 +32,7 @@ export interface Column {
 export const pendingColumnsOf: WeakMap<
   Pick<ReadonlyDatabase, 'prepare'>,
   () => PendingColumns | undefined
-> = new WeakMap()
+> = sharedWeakMap('pendingColumns')
 
 /** Lists the columns of all tables and views. */
 export function allColumnsOf(db: DatabaseSync): Column[] {
@@ -52,7 +53,7 @@ export function allColumnsOf(db: DatabaseSync): Column[] {
  * exception is a name, with or without quotes: `DEFAULT "new"` means the text 'new', but in an expression it would mean
  * a column.
  */
-function expressionOf(declared: string): string {
+export function expressionOf(declared: string): string {
   const isKeyword = /^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(declared)
   if (isKeyword) return declared
 

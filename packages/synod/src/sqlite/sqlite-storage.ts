@@ -18,6 +18,7 @@ import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { checkNotEdited, fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
+import { checkWritesUsed, forgetWritesOnError, ormChecksOf } from './orm-checks.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 import { totalOf } from './checksums/change-checksum.ts'
@@ -101,6 +102,8 @@ export class SqliteStorage<Command, Result, Effect>
    * would compute a different result.
    */
   private refusal: string | undefined
+  /** The Drizzle writes that the running command has built but not used yet. */
+  private readonly unusedWrites = new Map<object, string>()
   /** The time of the last command. A read in a simulation has no other clock. */
   private lastTime = 0
   private isClosed = false
@@ -132,6 +135,10 @@ export class SqliteStorage<Command, Result, Effect>
 
     // An ORM's adapter looks up here which columns the running code expects, but the current schema still lacks.
     for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pendingColumns.get(this.schemaVersion))
+
+    const isCommandChecked = (): boolean => this.rules.cluster.ormChecks || this.isRun
+    ormChecksOf.set(this.writer, { isEnabled: isCommandChecked, unusedWrites: this.unusedWrites })
+    ormChecksOf.set(this.state, { isEnabled: () => true })
   }
 
   private get oldestVersion(): number {
@@ -141,6 +148,14 @@ export class SqliteStorage<Command, Result, Effect>
   /** The version whose schema the user's code sees. */
   private get schemaVersion(): number {
     return this.version === 0 ? this.oldestVersion : this.version
+  }
+
+  /**
+   * Whether the running command is being recorded or replayed. Only the leader runs the code of such a command, so a
+   * new behavior need not wait for the cluster's rule.
+   */
+  private get isRun(): boolean {
+    return this.recording !== undefined || this.inputs instanceof CountedInputs
   }
 
   // The two databases that the user's code gets
@@ -172,7 +187,7 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   private createWriter(): Database {
-    const { prepare } = databaseOn(this.runStatement)
+    const { prepare } = databaseOn(this.runStatement, () => this.rules.cluster.emptyBlobs || this.isRun)
     const version = (): number => this.schemaVersion
 
     return {
@@ -224,7 +239,7 @@ export class SqliteStorage<Command, Result, Effect>
 
     let end: Boundary = 'undo'
     try {
-      const result = work()
+      const result = forgetWritesOnError(this.unusedWrites, work)
       checkSynchronous(result, 'transaction')
       end = 'keep'
       return result
@@ -309,6 +324,7 @@ export class SqliteStorage<Command, Result, Effect>
       const result = apply(this.writer, command, context as CommandContext<unknown>)
       checkSynchronous(result, 'apply')
       this.checkNotRefused()
+      checkWritesUsed(this.unusedWrites)
       if (result !== undefined) checkValue(result, 'result')
       return result as Result
     })
@@ -319,6 +335,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.begin()
     this.inputs = inputs
     this.lastTime = inputs.now
+    if (this.unusedWrites.size > 0) this.unusedWrites.clear()
 
     try {
       return work()

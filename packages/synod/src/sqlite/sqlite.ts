@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../core/index.ts'
 import { declaredIn, type GivenDeclarations, type Handlers } from '../machine/index.ts'
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn, ExecutionOption } from '../machine/index.ts'
 import type { HandlersFor, InputSchemas, MachineApi, None } from '../machine/index.ts'
@@ -49,7 +50,7 @@ type DefinitionWithSource = Definition & { readonly source: string }
 /**
  * Remembers the definitions of each machine that `sqlite` has returned, in case a later machine names it as `previous`.
  */
-const definitionsOf = new WeakMap<object, readonly DefinitionWithSource[]>()
+const definitionsOf = sharedWeakMap<object, readonly DefinitionWithSource[]>('sqliteDefinitions')
 
 /**
  * Creates a machine for `replicate` whose state is a SQLite database, the file `state.sqlite` in each member's data

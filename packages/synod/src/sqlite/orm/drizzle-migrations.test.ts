@@ -16,9 +16,10 @@ import { readMigrations } from './drizzle-migrations.ts'
 const withLf = `CREATE TABLE mails (body);\n--> statement-breakpoint\nINSERT INTO mails VALUES ('Hello,\nAda');\n`
 const withCrlf = withLf.replaceAll('\n', '\r\n')
 const scripts = { LF: withLf, CRLF: withCrlf }
+const oneEntry = '{ "entries": [{ "tag": "0000_mails" }] }'
 
 /** Creates a folder as drizzle-kit writes it, with one migration. */
-function checkout(script: string, journal = '{ "entries": [{ "tag": "0000_mails" }] }'): string {
+function checkout(script: string | Buffer, journal: string | Buffer = oneEntry): string {
   const path = folder()
   mkdirSync(join(path, 'meta'))
   writeFileSync(join(path, 'meta/_journal.json'), journal)
@@ -96,9 +97,47 @@ test('any other edit of a literal is still refused', () => {
 test.each([
   ['a syntax error', '<<<<<<< HEAD'],
   ['no entries', '{}'],
+  ['an entry without a tag', '{ "entries": [{}] }'],
   ['an entry without a file', '{ "entries": [{ "tag": "0001_lost" }] }'],
 ])('the error for a journal with %s names it', (_, journal) => {
   const path = checkout(withLf, journal)
 
   expect(() => readMigrations(path)).toThrow(`cannot read the migrations in ${join(path, 'meta/_journal.json')}: `)
+})
+
+const withUmlaut = withLf.replace('Ada', 'Zürich')
+
+test.each([
+  ['Windows-1252', Buffer.from(withUmlaut, 'latin1'), "is not in UTF-8, at 'Hello,\nZ\uFFFDrich'"],
+  ['UTF-16 with a byte-order mark', Buffer.from(`\uFEFF${withUmlaut}`, 'utf16le'), 'is in UTF-16'],
+  ['UTF-16 without one', Buffer.from(withLf, 'utf16le'), 'is in UTF-16'],
+  ['big-endian UTF-16', Buffer.from(`\uFEFF${withUmlaut}`, 'utf16le').swap16(), 'is in UTF-16'],
+])('a migration in %s is refused', (_, bytes, reason) => {
+  const path = checkout(bytes)
+
+  expect(() => readMigrations(path)).toThrow(`the migration ${join(path, '0000_mails.sql')} ${reason}`)
+})
+
+test('a comment need not be in UTF-8', () => {
+  const path = checkout(Buffer.from(`-- Zürich\n${withLf}`, 'latin1'))
+
+  expect(readMigrations(path).map(fingerprintOf)).toEqual([fingerprintOf(withLf)])
+})
+
+test('a database with a garbled migration opens once the file has the garbled text in UTF-8', () => {
+  const directory = folder()
+  const garbled = Buffer.from(withUmlaut, 'latin1').toString()
+  const earlier = openUnconverted(directory, garbled)
+  const mails = mailsIn(earlier)
+  save(earlier, 1)
+  earlier.close()
+
+  expect(mailsIn(openCheckout(directory, garbled))).toEqual(mails)
+})
+
+test('a journal may have a byte-order mark, but must not be in UTF-16', () => {
+  const withMark = `\uFEFF${oneEntry}`
+
+  expect(readMigrations(checkout(withLf, withMark))).toEqual(readMigrations(checkout(withLf)))
+  expect(() => readMigrations(checkout(withLf, Buffer.from(withMark, 'utf16le')))).toThrow('journal is in UTF-16')
 })

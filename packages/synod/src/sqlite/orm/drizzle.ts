@@ -5,8 +5,10 @@ import type { Logger, TablesRelationalConfig } from 'drizzle-orm'
 import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
 import { BaseSQLiteDatabase, SQLiteSyncDialect, SQLiteTransaction } from 'drizzle-orm/sqlite-core'
 import type { Database, ReadonlyDatabase } from '../database.ts'
+import { ormChecksOf } from '../orm-checks.ts'
 import { pendingColumnsOf } from '../pending-columns.ts'
 import { RolloutDialect } from './drizzle-rollout.ts'
+import { trackWrites } from './drizzle-writes.ts'
 import { statementOf, writable, type RunResult } from './statements.ts'
 
 // Lets a replicated SQLite state machine use the Drizzle ORM. The state machine has _commands_, which may write and run
@@ -35,7 +37,8 @@ type Session = BetterSQLiteSession<AnySchema, TablesRelationalConfig>
 
 /**
  * Wraps the database handle of a command. This is cheap, so call it in each command. Commands are synchronous, so do
- * not await a statement: end it with `run()`, `all()` or `get()`, and end a relational query with `sync()`.
+ * not await a statement: end it with `run()`, `all()` or `get()`, and end a relational query with `sync()`. A command
+ * that builds a write and never uses it is rejected.
  */
 export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
   db: Pick<Database, 'prepare'>,
@@ -91,7 +94,9 @@ export function drizzle(
 
   if (dialect instanceof RolloutDialect) handlePendingColumns(session, dialect, db)
 
-  return new BaseSQLiteDatabase('sync', dialect, session, relations)
+  const orm = new BaseSQLiteDatabase('sync', dialect, session, relations)
+  trackWrites(orm, ormChecksOf.get(db))
+  return orm
 }
 
 /** Adjusts each statement that the session prepares during a rollout. `fields` are the columns that it selects. */
@@ -134,6 +139,7 @@ class Transaction extends SQLiteTransaction<'sync', RunResult, AnySchema, Tables
   constructor(db: Database, ...baseArguments: ConstructorParameters<BaseTransactionClass>) {
     super(...baseArguments)
     this.db = db
+    trackWrites(this, ormChecksOf.get(db))
   }
 
   override transaction<Result>(work: (transaction: Transaction) => Result): Result {

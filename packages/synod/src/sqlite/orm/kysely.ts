@@ -2,7 +2,10 @@
 import { Kysely, SqliteAdapter, SqliteIntrospector, SqliteQueryCompiler } from 'kysely'
 import type { Compilable, CompiledQuery, DatabaseConnection, DatabaseMetadataOptions, Driver } from 'kysely'
 import type { DeleteResult, InsertResult, QueryResult, Simplify, TableMetadata, UpdateResult } from 'kysely'
+import type { UnknownRow } from 'kysely'
 import type { ReadonlyDatabase } from '../database.ts'
+import { ormChecksOf } from '../orm-checks.ts'
+import { checkPlugins, notePlugins } from './kysely-plugins.ts'
 import { statementOf } from './statements.ts'
 
 /**
@@ -18,7 +21,8 @@ export function kysely<Tables>(member?: {
     async executeQuery<Row>(query: CompiledQuery): Promise<QueryResult<Row>> {
       if (member === undefined)
         throw new Error('use `execute(db, query)` in commands and queries, or `kysely(member)` to read outside them')
-      return { rows: (await member.read((db) => execute(db, query))) as Row[] }
+      // Kysely applies its plugins to these rows.
+      return { rows: (await member.read((db) => runQuery(db, query))) as Row[] }
     },
     streamQuery() {
       throw new Error('a read cannot be streamed: read one page at a time, with `limit`')
@@ -36,7 +40,7 @@ export function kysely<Tables>(member?: {
     destroy: doNothing,
   }
 
-  return new Kysely({
+  const builder = new Kysely<Tables>({
     dialect: {
       createAdapter: () => new Adapter(),
       createDriver: () => driver,
@@ -44,23 +48,35 @@ export function kysely<Tables>(member?: {
       createQueryCompiler: () => new SqliteQueryCompiler(),
     },
   })
+  notePlugins(builder.getExecutor())
+  return builder
 }
 
 /**
  * Runs a statement synchronously in a command or a query, and returns what Kysely's own `execute()` would resolve to.
- * Kysely's plugins are not applied to the result, because they transform results asynchronously.
+ * Kysely's plugins transform results asynchronously, so this throws if one would change the rows.
  */
 export function execute<Row>(
   db: Pick<ReadonlyDatabase, 'prepare'>,
   statement: Compilable<Row> | CompiledQuery<Row>,
 ): Simplify<Row>[]
 export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compilable | CompiledQuery): unknown[] {
-  const { sql, parameters, query } = 'compile' in statement ? statement.compile() : statement
+  const compiled = 'compile' in statement ? statement.compile() : statement
+  const rows = runQuery(db, compiled)
+
+  const isChecked = ormChecksOf.get(db)?.isEnabled() === true
+  if (isChecked && returnsRows(compiled.query)) checkPlugins(compiled, rows as UnknownRow[])
+  return rows
+}
+
+function returnsRows(query: CompiledQuery['query']): boolean {
   const isWrite =
     query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'
+  return !isWrite || query.returning !== undefined
+}
 
-  const returnsRows = !isWrite || query.returning !== undefined
-  if (returnsRows) return statementOf(db, sql).all(...parameters)
+function runQuery(db: Pick<ReadonlyDatabase, 'prepare'>, { sql, parameters, query }: CompiledQuery): unknown[] {
+  if (returnsRows(query)) return statementOf(db, sql).all(...parameters)
 
   // For a write without RETURNING, Kysely returns one object with counts, whose form depends on the kind of statement.
   const { changes, lastInsertRowid } = statementOf(db, sql).run(...parameters)

@@ -9,6 +9,7 @@ import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 
 import { isInstance } from '../../core/index.ts'
 import type { CommandContext } from '../../machine/index.ts'
 import { openDatabase } from '../node-sqlite.ts'
+import { tokensOf } from './sql-tokens.ts'
 
 /** Where the running statement gets the time and random numbers. */
 export interface Inputs extends Pick<CommandContext, 'now' | 'random'> {
@@ -76,10 +77,7 @@ function withoutClock(given: SQLOutputValue[], positions: readonly number[], inp
 
     const isTimeValue = positions.includes(at)
     if (!isTimeValue) {
-      if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true)
-        throw new Error(
-          `the modifier '${word}' is allowed only in a read, because members can be in different time zones`,
-        )
+      if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true) throw new Error(onlyInRead(word))
       return [value]
     }
 
@@ -91,6 +89,26 @@ function withoutClock(given: SQLOutputValue[], positions: readonly number[], inp
     const takesModifiers = positions.length === 1
     return takesModifiers ? [now(), word] : [now()]
   })
+}
+
+function onlyInRead(modifier: string): string {
+  return `the modifier '${modifier}' is allowed only in a read, because members can be in different time zones`
+}
+
+/** Returns the reason why a command could not evaluate this SQL, if it passes a time zone to a date function. */
+export function refusalOfTimeZone(sql: string): string | undefined {
+  const tokens = tokensOf(sql).map((token) => token.toLowerCase())
+  // The token before each open parenthesis. The last one names the innermost function.
+  const enclosing: string[] = []
+
+  for (const [at, token] of tokens.entries()) {
+    if (token === '(') enclosing.push(tokens[at - 1] ?? '')
+    if (token === ')') enclosing.pop()
+
+    const isTimeZone = (token === "'localtime'" || token === "'utc'") && tokens[at - 1] === ','
+    if (isTimeZone && Object.hasOwn(timeArguments, enclosing.at(-1) ?? '')) return onlyInRead(token.slice(1, -1))
+  }
+  return undefined
 }
 
 /**

@@ -25,8 +25,11 @@ export interface Bound {
   readonly bytes: number
 }
 
-/** Returns the `prepare` method of a database whose statements go through `runner`. */
-export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
+/**
+ * Returns the `prepare` method of a database whose statements go through `runner`. While `replacesEmptyBlobs` returns
+ * false, an empty array is passed to Node.js as it is, as in earlier releases.
+ */
+export function databaseOn(runner: Runner, replacesEmptyBlobs = (): boolean => true): Pick<Database, 'prepare'> {
   return {
     prepare<Row>(sql: string, { readBigInts = false, returnArrays = false }: PrepareOptions = {}): Statement<Row> {
       // Prepare the statement without running it, so that invalid SQL throws now, and not at the first call.
@@ -40,7 +43,7 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
       ): Result => {
         // The method `run` always reads integers as `bigint`. Node.js would otherwise throw for a large rowid, when the
         // row has already been inserted.
-        const bound = describeCall(method, readBigInts || method === 'run', given)
+        const bound = describeCall(method, readBigInts || method === 'run', given, replacesEmptyBlobs)
 
         const use = (statement: NativeStatement): Result => {
           // Native statements are cached and shared, so the options are set anew for each call.
@@ -77,15 +80,29 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
 }
 
 /**
+ * An empty array that every Node.js binds as a blob. Node.js 24.12 passes SQLite the address of an array's memory, and
+ * SQLite binds NULL if there is none. This array has an address, because its buffer is not empty.
+ */
+const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
+
+/**
  * Describes a call, and copies its parameters. After some errors, SQLite rolls back the whole transaction, and the
  * connection then repeats the earlier statements. By that time, the caller may have reused its buffers and objects.
  */
-function describeCall(method: Method, readBigInts: boolean, given: readonly unknown[]): Bound {
+function describeCall(
+  method: Method,
+  readBigInts: boolean,
+  given: readonly unknown[],
+  replacesEmptyBlobs: () => boolean,
+): Bound {
   let bytes = 0
   const copy = (value: unknown): unknown => {
     if (typeof value === 'string' || isInstance(value, Uint8Array)) bytes += value.length
-    // Only a blob is mutable, and an empty one has nothing to change.
-    return isInstance(value, Uint8Array) && value.length > 0 ? Buffer.from(value) : value
+
+    // Only a blob is mutable.
+    if (!isInstance(value, Uint8Array)) return value
+    if (value.length > 0) return Buffer.from(value)
+    return replacesEmptyBlobs() ? emptyBlob : value
   }
 
   const parameters = given.map((value) => {

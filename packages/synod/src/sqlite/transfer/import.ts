@@ -30,7 +30,8 @@ export interface DatabaseBackupOptions {
  * Converts an existing SQLite database to a Synod backup, and writes the backup to `file`. `restoreFromBackup` can then
  * create a cluster from it. The conversion blocks the event loop.
  *
- * Throws if the database is damaged, violates a foreign key, or does not have the schema that its migrations create.
+ * Throws if the database is damaged, violates a foreign key, has a schema that cannot be replicated, or does not have
+ * the schema that its migrations create.
  */
 export async function backupFromDatabase(options: DatabaseBackupOptions, file: string): Promise<void> {
   const { database } = options

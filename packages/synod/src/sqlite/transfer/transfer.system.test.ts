@@ -62,7 +62,7 @@ test.each([
   },
   { sql: `${schema}; CREATE TABLE synod_state (v)`, reason: 'belongs to a member' },
   { sql: `PRAGMA encoding = 'UTF-16'; ${schema}`, reason: 'not UTF-8' },
-  { sql: schema.replace('KEY', 'KEY ON CONFLICT ROLLBACK'), reason: 'cannot be replicated: the conflict resolution' },
+  { sql: schema.replace('KEY', 'KEY ON CONFLICT ROLLBACK'), reason: '- table p: the conflict resolution' },
 ])('an unsuitable file is refused, and nothing is written: $reason', async ({ sql, reason }) => {
   const target = folder()
   const database = createFile(sql)
