@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { bytesOf, filledWith, install, run } from '../../../test/fixtures/replicate/table-storage.ts'
 import { decodeUtf8, encodeUtf8, Malformed } from '../../core/index.ts'
-import { StorageFailure } from '../storage.ts'
 
 // Goal: a snapshot of tables depends only on their entries, and a damaged one is refused. `filledWith(keys)` opens a
 // storage whose table `rows` has the value 0 for each key, and `run` applies a function of that table as a command.
@@ -24,7 +23,7 @@ test('snapshots and digests depend on the entries, and not on the order of write
   expect(new Set(sums).size).toBe(3)
 })
 
-test('a damaged snapshot, or one with an undeclared table, is refused and leaves the state unchanged', () => {
+test('a damaged snapshot is refused and leaves the state unchanged', () => {
   const text = decodeUtf8(bytesOf(filledWith([1, 2]).snapshot()))
   const storage = filledWith([3])
   // The text ends with one line per row: the key, a tab and the value.
@@ -40,8 +39,6 @@ test('a damaged snapshot, or one with an undeclared table, is refused and leaves
   // `install` loads a snapshot into the storage. Parts of three bytes make it arrive cut in the middle of its rows.
   for (const damaged of Object.values(damagedTexts))
     expect(() => install(storage, encodeUtf8(damaged), { partBytes: 3 })).toThrow(Malformed)
-  const withUndeclaredTable = text.replace('rows', 'other')
-  expect(() => install(storage, encodeUtf8(withUndeclaredTable))).toThrow(StorageFailure)
 
   expect([...storage.state.rows]).toEqual([[3, 0]])
 })

@@ -1,19 +1,20 @@
-import { encodeUtf8, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../../core/index.ts'
+import { encodeUtf8, present, type Checksum, type Logger } from '../../core/index.ts'
+import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import { standaloneRules, type RulesInForce } from '../log/levels.ts'
 import type { RecordingStorage, WriteRecorder } from '../runs/write-recorder.ts'
 import { forEachWrite, type Writes } from '../runs/writes.ts'
 import { deferringErrors } from '../deferring-errors.ts'
 import type { CommandContext } from '../command-context.ts'
-import { StorageFailure, type DigestSource, type Storage } from '../storage.ts'
+import type { DigestSource, Storage, StorageOptions } from '../storage.ts'
 import { checkSynchronous } from '../state-checks.ts'
 import { checkValue } from '../values.ts'
+import { ChangedRows } from './changed-rows.ts'
 import type { TableKey } from './keys.ts'
 import { headerOf, TablesSource, type Trees } from './table-snapshot.ts'
 import { TablesSink } from './tables-sink.ts'
 import { TableView, type TableAccess } from './table-view.ts'
-import { lineOfWrite, parseWrite } from './table-writes.ts'
+import { parseWrite } from './table-writes.ts'
 import { Tree } from './tree.ts'
-import { UndoLog } from './undo-log.ts'
 
 /** The tables by name, as the user's code sees them. */
 type Views = Readonly<Record<string, TableView>>
@@ -32,6 +33,7 @@ export interface TablesDefinition {
 /** The tables of one version. */
 interface Contents {
   readonly definition: TablesDefinition
+  /** The declared tables, and any undeclared ones. */
   readonly trees: Trees
   readonly views: Views
 }
@@ -43,7 +45,7 @@ interface Contents {
  * A change is _tentative_ until the caller keeps it with `commit`, or undoes it with `rollback`. There are two ways to
  * undo one:
  *
- * - A command writes to the trees directly, and `undoLog` collects the rows that it replaces. A rollback restores them.
+ * - A command replaces the `current` state of a tree. A rollback returns to its `committed` state.
  * - A migration works on copies of the trees. A rollback returns to the originals, which are in `beforeMigration`.
  *
  * With `execution: 'leader'`, only the leader runs commands, and the replicated log carries their writes. The leader's
@@ -52,10 +54,14 @@ interface Contents {
  * 1. `speculate` encloses a series of commands, and undoes all of them at its end, even the committed ones.
  * 2. `record` runs one command of that series, and collects its writes.
  * 3. `replay` later repeats the writes from the replicated log, on every member, including the leader.
+ *
+ * A deployment may add or remove a table without a new version, so the state can have tables that this member's code
+ * does not declare. An _undeclared_ table has a tree but no view. It is part of digests and snapshots like any other,
+ * so that members with different code have the same state. Only a migration drops it.
  */
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, RecordingStorage, TableAccess {
   readonly writeRecorder: WriteRecorder = {
-    speculate: (work) => this.undoLog.speculate(work),
+    speculate: (work) => this.speculate(work),
     record: (command, context, writes) => this.record(command, context, writes),
     replay: (writes) => forEachWrite(writes, (line) => this.replayWrite(line)),
     rowSum: () => this.rowSum(),
@@ -63,16 +69,19 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private readonly definitions: readonly TablesDefinition[]
   private readonly checksum: Checksum
   private readonly rules: RulesInForce
+  private readonly log: Logger | undefined
+  /** The undeclared tables of which the log has warned. */
+  private readonly reportedTables = new Set<string>()
   private contents: Contents
-  /** The contents before the tentative migration, which works on copies and needs no undo log. */
+  /** The contents before the tentative migration, which works on copies. */
   private beforeMigration: Contents | undefined
-  private readonly undoLog = new UndoLog()
   /** Collects the current command's writes for the replicated log. It is set only while `record` runs. */
-  private recordedWrites: Writes | undefined
+  private changedRows: ChangedRows | undefined
   /** True only while the user's `apply` or `migrate` runs. */
   private isWritable = false
 
-  constructor(definitions: readonly TablesDefinition[], checksum: Checksum, rules: RulesInForce = standaloneRules) {
+  constructor(definitions: readonly TablesDefinition[], { checksum, rules = standaloneRules, log }: StorageOptions) {
+    this.log = log
     this.rules = rules
     this.definitions = definitions
     this.checksum = checksum
@@ -94,20 +103,15 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   put(name: string, key: TableKey, row: string): string {
     if (!this.isWritable) throw new TypeError(`table ${name} can be changed only inside \`apply\`: propose a command`)
 
-    const old = this.replace(this.tree(name), key, row)
-    if (old !== row) this.recordedWrites?.add(lineOfWrite({ table: name, key, row }))
-    return old
-  }
+    const tree = this.tree(name)
+    const { old, next } = tree.prepare(key, row)
+    if (old === row) return old
 
-  /** Writes to the tree, and returns the previous row. Outside a migration, that row also goes into the undo log. */
-  private replace(tree: Tree, key: TableKey, row: string): string {
-    const old = tree.put(key, row)
-    if (old !== row && !this.isMigrating) this.undoLog.add(tree, key, old)
+    // Any call may overflow the stack, and the command may catch that and continue. The table and the recorded writes
+    // must still agree then, so only an assignment follows the recording.
+    this.changedRows?.note({ table: name, key, row }, old)
+    tree.current = next
     return old
-  }
-
-  private get isMigrating(): boolean {
-    return this.beforeMigration !== undefined
   }
 
   /**
@@ -127,13 +131,34 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return result
   }
 
-  /** Like `apply`, but also adds the command's writes to `writes`. */
-  private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
-    this.recordedWrites = writes
+  /** Calls `work`, and then undoes all its writes, whether they are committed or still tentative. */
+  private speculate(work: () => void): void {
+    const { contents } = this
+    const statesBefore = Array.from(contents.trees.values(), (tree) => ({ tree, state: tree.committed }))
+
     try {
-      return this.apply(command, context)
+      work()
     } finally {
-      this.recordedWrites = undefined
+      // This drops the trees that a replay has created for undeclared tables.
+      this.contents = contents
+      for (const { tree, state } of statesBefore) {
+        tree.current = state
+        tree.committed = state
+      }
+    }
+  }
+
+  /** Like `apply`, but also adds the rows that the command has changed to `writes`. */
+  private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
+    const changedRows = new ChangedRows(writes)
+
+    this.changedRows = changedRows
+    try {
+      const result = this.apply(command, context)
+      changedRows.finish()
+      return result
+    } finally {
+      this.changedRows = undefined
     }
   }
 
@@ -146,15 +171,22 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   /** Repeats one write that the leader has recorded. */
   private replayWrite(line: string): void {
     const { table, key, row } = parseWrite(line)
+    if (!this.contents.trees.has(table)) this.keepUndeclared(table, new Tree())
 
-    // During a deployment, the leader's code may already declare a table that this member's code lacks. Create a tree
-    // for it, so that its rows are kept. It needs no view, because this member's code never uses it.
-    if (!this.contents.trees.has(table)) {
-      const trees = new Map([...this.contents.trees, [table, new Tree()]])
-      this.contents = { ...this.contents, trees }
-    }
+    const tree = this.tree(table)
+    tree.current = tree.prepare(key, row).next
+  }
 
-    this.replace(this.tree(table), key, row)
+  private keepUndeclared(name: string, tree: Tree): void {
+    const { trees, definition } = this.contents
+    this.contents = { ...this.contents, trees: new Map([...trees, [name, tree]]) }
+
+    if (this.reportedTables.has(name)) return
+    this.reportedTables.add(name)
+    this.log?.warn(
+      `the state has entries in table ${name}, which this member's code does not declare in version ` +
+        `${definition.version}. They are kept until the cluster switches to a version without that table`,
+    )
   }
 
   /** Tentatively runs the migration of each version after the current one, up to and including `version`. */
@@ -164,7 +196,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
       const { trees, definition: current } = this.contents
       if (definition.version <= current.version || definition.version > version) continue
 
-      const copies = new Map([...trees].map(([name, tree]) => [name, tree.copy()]))
+      const copies = new Map([...trees].map(([name, tree]) => [name, new Tree(tree.current)]))
       const previousState = viewsOf(current, readOnly(trees))
       this.migrateTo(definition, copies, previousState, context)
     }
@@ -201,17 +233,20 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   /** Keeps the tentative change, and returns whether there was one. */
   commit(): boolean {
-    const isChanged = this.undoLog.hasWrites || this.isMigrating
+    let isChanged = this.beforeMigration !== undefined
+    for (const tree of this.contents.trees.values()) {
+      isChanged ||= tree.current !== tree.committed
+      tree.committed = tree.current
+    }
 
-    this.undoLog.commit()
     this.beforeMigration = undefined
     return isChanged
   }
 
   rollback(): void {
-    this.undoLog.rollback()
     this.contents = this.beforeMigration ?? this.contents
     this.beforeMigration = undefined
+    for (const tree of this.contents.trees.values()) tree.current = tree.committed
   }
 
   reset(version: number): void {
@@ -235,13 +270,8 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
     const sink = new TablesSink((trees) => {
-      const unknown = [...trees.keys()].find((name) => !definition.names.includes(name))
-      if (unknown !== undefined)
-        throw new StorageFailure(
-          `the snapshot has entries in table ${unknown}, which version ${version} of the state machine does not ` +
-            'declare. Declare it again: only a new version may remove or rename a table',
-        )
       this.contents = this.contentsOf(definition, trees)
+      for (const [name, tree] of trees) if (!definition.names.includes(name)) this.keepUndeclared(name, tree)
     })
 
     // A member expects a sink to report a damaged snapshot only from `finish`.

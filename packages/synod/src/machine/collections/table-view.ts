@@ -108,12 +108,12 @@ export class TableView implements Table<TableKey, unknown> {
 
     for (;;) {
       const tree = this.#access.tree(this.#name)
-      const writesAtFetch = tree.writes
+      const stateAtFetch = tree.current
       let rows = tree.rowsAt(boundary, side)
       if (rows === '') return
 
-      // `rows` is stale once the tree has counted another write, or a migration or a snapshot has replaced the tree.
-      while (rows !== '' && tree.writes === writesAtFetch && this.#access.tree(this.#name) === tree) {
+      // `rows` is stale once the tree has had another write, or a migration or a snapshot has replaced the tree.
+      while (rows !== '' && tree.current === stateAtFetch && this.#access.tree(this.#name) === tree) {
         const row = nearestRow(rows, side)
         rows = withoutNearestRow(rows, row, side)
 

@@ -128,6 +128,52 @@ test('a write that changes nothing is not recorded', () => {
   expect(writes).toBe('"rows"\t"a"\t1\n')
 })
 
+test('only the last write of a row is recorded, and none if the row ends as it began', () => {
+  const store = open('rows', 'others')
+  replay(store, '"rows"\t"restored"\t1\n"rows"\t"deleted"\t1\n')
+
+  const writes = record(store, ({ rows, others }) => {
+    for (const key of ['a', 'restored', 'deleted', 'temporary']) rows?.set(key, 2)
+    others?.set('a', 4)
+    rows?.set('a', 3)
+    rows?.set('restored', 1)
+    rows?.delete('deleted')
+    rows?.delete('temporary')
+  })
+
+  expect(writes).toBe('"rows"\t"a"\t3\n"rows"\t"deleted"\n"others"\t"a"\t4\n')
+})
+
+test('the size limit counts each row once, and stops a command as soon as its rows exceed it', () => {
+  const store = open('rows')
+  const megabyte = 'x'.repeat(2 ** 20)
+  let written = 0
+  const writeRows = (keyOf: (count: number) => number): string =>
+    record(store, ({ rows }) => {
+      for (written = 0; written < 21; written++) rows?.set(keyOf(written), megabyte + written)
+    })
+
+  expect(writeRows(() => 0).length).toBeLessThan(2 * megabyte.length)
+  store.rollback()
+
+  expect(() => writeRows((count) => count)).toThrow('split the work')
+  expect(written).toBe(18)
+})
+
+test('a speculation that ends with an error undoes the command in progress too', () => {
+  const store = open('rows')
+  const before = contentsOf(store)
+
+  const speculate = (): void =>
+    recorderIn(store).speculate(() => {
+      record(store, ({ rows }) => rows?.set('a', 1))
+      throw new Error('interrupted')
+    })
+
+  expect(speculate).toThrow('interrupted')
+  expect(contentsOf(store)).toEqual(before)
+})
+
 test('a member keeps the rows of a table that its code lacks, and passes them on in its snapshot', () => {
   const leader = open('old', 'added')
   const follower = open('old')

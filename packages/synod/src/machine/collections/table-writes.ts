@@ -28,6 +28,12 @@ export function lineOfWrite({ table, key, row }: TableWrite): string {
   return `${name}\t${row.slice(0, -1)}`
 }
 
+/** The beginning of a line, which is the same for all writes of one row. */
+export function tableAndKeyOf(line: string): string {
+  const keyEnd = line.indexOf('\t', line.indexOf('\t') + 1)
+  return keyEnd < 0 ? line : line.slice(0, keyEnd)
+}
+
 export function parseWrite(line: string): TableWrite {
   const keyStart = line.indexOf('\t') + 1
   const keyEnd = line.indexOf('\t', keyStart)

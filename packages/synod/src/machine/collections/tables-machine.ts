@@ -47,7 +47,7 @@ export class TablesMachine implements StorageMachine<unknown, unknown, unknown, 
   }
 
   open(options: StorageOptions): Storage<unknown, unknown, unknown, unknown> {
-    const tables = new TableStorage(this.tablesVersions, options.checksum, options.rules)
+    const tables = new TableStorage(this.tablesVersions, options)
     const lastPlainVersion = this.plain.versions.at(-1)
     if (lastPlainVersion === undefined) return tables
 

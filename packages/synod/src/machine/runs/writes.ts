@@ -12,17 +12,25 @@ const textOverhead = 16
  */
 export class Writes {
   private lines = ''
-  /** The length of all lines that were passed to `add`, including any that it has refused. */
+  /** The length of all lines, including any that were refused. */
   private length = 0
 
   /** The line must not contain a line break. Throws a `RangeError` once the writes cannot fit into a log entry. */
   add(line: string): void {
+    this.checkSpaceFor(line.length + 1)
+
     this.length += line.length + 1
+    this.lines += `${line}\n`
+  }
+
+  /** Throws a `RangeError` unless further lines of this total length, with their line breaks, fit into a log entry. */
+  checkSpaceFor(length: number): void {
+    if (this.length + length <= runBytesMax) return
 
     // Fail now, so that an oversized command does not keep the leader busy. The command may catch this error, but
     // `length` stays too high, so `textIfFitsWith` throws it again.
-    if (this.length > runBytesMax) throw tooLarge(this.length)
-    this.lines += `${line}\n`
+    this.length += length
+    throw tooLarge(this.length)
   }
 
   /**
