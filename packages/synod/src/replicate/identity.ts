@@ -45,7 +45,11 @@ export async function identify(options: IdentityOptions, ports: Ports): Promise<
       if (nameIn(self) !== node) throw new TypeError(`node: this member was added as ${nameIn(self)}, not as ${node}`)
       checkKey(self, options)
     },
-    explain: (failure) => new TypeError(explain(failure, options, seeds.length)),
+    explain: (failure) => {
+      const error = new TypeError(explain(failure, options, seeds.length))
+      // An initial member that has lost its directory stops with this code too.
+      return failure.code === 'other-disk' ? Object.assign(error, { code: 'lost-disk' }) : error
+    },
   })
 
   // `checkJoin` runs only when a member joins. An identity that was read from the directory needs the same checks.

@@ -75,4 +75,5 @@ test('an added member cannot join again with an empty directory', async () => {
   const joiningAgain = cluster.start('b', { among: 'ab', join: true })
 
   await expect(joiningAgain).rejects.toThrow('member b has already run with another directory')
+  await expect(joiningAgain).rejects.toMatchObject({ code: 'lost-disk' })
 })
