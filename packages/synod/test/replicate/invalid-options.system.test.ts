@@ -38,6 +38,8 @@ test.each<Row>([
     message: /^0.0.0.0:7001 is not a loopback address/,
   },
   { mistake: 'no data directory', options: { data: undefined as never }, message: /^data must be a non-empty string/ },
+  { mistake: 'data in memory', options: { data: ':memory:' }, message: /^data: `:memory:` is not supported/ },
+  { mistake: 'a tilde in `data`', options: { data: '~/shop' }, message: /^data: the `~` in ~\/shop is expanded only/ },
   {
     mistake: 'an array of members',
     options: { members: ['localhost:1'] as never },

@@ -12,6 +12,7 @@ import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../
 import { initialIdentity } from '../identity.ts'
 import { restoredMarker } from '../lineage.ts'
 import { checkOptions } from '../check-options.ts'
+import { checkDataPath } from '../data-path.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { readBackup, reportingErrors } from './backup-file.ts'
 
@@ -25,6 +26,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
 ): Promise<void> {
   const { urls } = checkOptions(options)
   const { node, data, engine = defaultEngine } = options
+  checkDataPath(data)
   if (options.join === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 

@@ -7,6 +7,7 @@ import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
 import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { checkClients } from '../clients/options.ts'
 import { checkOptions } from '../check-options.ts'
+import { checkDataPath } from '../data-path.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
 import { readKeys } from '../signing.ts'
 
@@ -30,6 +31,8 @@ export function parseOptions<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): ParsedOptions {
   const addresses = checkOptions(options)
+  checkDataPath(options.data)
+
   const log = guardedLogger(options.log ?? silent)
   const certificates = certificatesIn(options)
   const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)

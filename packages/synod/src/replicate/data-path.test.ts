@@ -1,0 +1,24 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkDataPath } from './data-path.ts'
+
+test('a path with a tilde is accepted once its directory exists', () => {
+  const original = process.cwd()
+  const directory = mkdtempSync(join(tmpdir(), 'synod-data-path-'))
+  process.chdir(directory)
+  onTestFinished(() => {
+    process.chdir(original)
+    rmSync(directory, { recursive: true })
+  })
+  expect(() => checkDataPath('~/shop')).toThrow('expanded only by a shell')
+
+  mkdirSync('~/shop', { recursive: true })
+
+  expect(() => checkDataPath('~/shop')).not.toThrow()
+})
+
+test.each(['~shop', './~/shop', 'data/:memory:'])('the path %s is accepted', (data) => {
+  expect(() => checkDataPath(data)).not.toThrow()
+})
