@@ -259,6 +259,11 @@ export const formats: readonly Format[] = [
     keyRetention: { duration: 1000, since: 7 },
     level: 2,
   }),
+  formatWithPages('founded-machine-snapshot', 4, {
+    ...head,
+    founding: { lineage: '0123456789abcdef0123456789abcdef', time: 1_893_456_000_000, level: 3 },
+    level: 3,
+  }),
   {
     name: 'tables-snapshot',
     version: 1,

@@ -19,10 +19,11 @@ import { CommandRunner } from './command-runner.ts'
 import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from './digests/digest-schedule.ts'
 import { extraSumsKeeperOf } from './digests/extra-sums.ts'
+import { foundingFrom, type Founding } from './founding.ts'
 import type { Head } from './log/head.ts'
 import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from './log/levels.ts'
 import type { CommandRules, Rules } from './log/levels.ts'
-import type { CallIdentity, Operation, WayOfExecution } from './log/operations.ts'
+import type { CallIdentity, InputsOperation, Operation, WayOfExecution } from './log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
 import type { Outcome, Thrown } from './outcome.ts'
 import { RunApplier } from './runs/run-applier.ts'
@@ -36,7 +37,7 @@ import { SystemState } from './system/system-state.ts'
 import { TimerRunner } from './timer-runner.ts'
 import { Upgrader } from './upgrader.ts'
 
-/** After a restore from a backup, effect IDs jump to the time in milliseconds times this. See `enterLineage`. */
+/** In a new lineage, effect IDs jump to the time in milliseconds times this. See `skipEffectIds`. */
 const effectIdsPerMs = 1000
 /**
  * The highest ID to which they jump. Even if a clock is far ahead, that leaves 10¹⁵ safe integers for later effects.
@@ -59,6 +60,8 @@ export class MachineState {
   effects: Map<number, unknown> = new Map()
   /** The ID of the newest effect. */
   lastEffect = 0
+  /** Tells this cluster from an earlier one with the same ID. Undefined if it began below the rule `foundings`. */
+  founding: Founding | undefined
   /** Names the cluster's history. It changes when a restore or a recovery has lost the end of that history. */
   lineage: string | undefined
   /** When members next compare checksums of their states, and the checksums that they have reported. */
@@ -157,6 +160,14 @@ export class MachineState {
   /** The position of the newest event. */
   get position(): string {
     return this.system.events.position
+  }
+
+  /**
+   * Whether the cluster cannot have served a client yet. Clients call declared commands and queries, which only a
+   * machine with a version has. A new cluster switches to that version after it has raised its level.
+   */
+  get isUnused(): boolean {
+    return this.commands === 0 && this.version === 0
   }
 
   /** Whether this code can run the cluster's version. */
@@ -277,14 +288,26 @@ export class MachineState {
     }
   }
 
-  private raiseLevel({ index }: Entry, level: number): void {
+  private raiseLevel({ index, inputs }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
     this.countAsSuccessfulMigration(index)
 
     this.lastRun = undefined
     this.setLevel(level)
+    if (this.rules.foundings && this.commands === 0 && inputs !== undefined) this.beginHistory(inputs)
     this.parts.observer?.raised?.(level)
+  }
+
+  /**
+   * A cluster without commands may stand in the place of one that has lost all its disks. This sets the two apart. It
+   * is a part of the raise, for which all calls wait, so a new cluster serves nothing before it.
+   */
+  private beginHistory(inputs: InputsOperation): void {
+    this.skipEffectIds(inputs.time)
+
+    // If the cluster has served already, its clients would take a founding for a sign of another cluster.
+    if (this.isUnused) this.founding ??= foundingFrom(inputs, this.level)
   }
 
   /**
@@ -301,16 +324,21 @@ export class MachineState {
     this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
   }
 
-  /**
-   * Switches to a new lineage after a restore or a recovery. The history that was lost may have used any number of
-   * effect IDs, and those must not be used again. So the IDs jump to `time * effectIdsPerMs`. The lost history cannot
-   * have got that far, because no cluster requests that many effects in a millisecond.
-   */
+  /** Switches to a new lineage after a restore or a recovery. */
   private enterLineage(lineage: string, time: number): void {
     // Byzantine engines have no effects.
     if (lineage === this.lineage || this.parts.options.isByzantine) return
 
     this.lineage = lineage
+    this.skipEffectIds(time)
+  }
+
+  /**
+   * A history that was lost may have used any number of effect IDs, and those must not be used again. So the IDs jump
+   * to `time * effectIdsPerMs`. The lost history cannot have got that far, because no cluster requests that many
+   * effects in a millisecond.
+   */
+  private skipEffectIds(time: number): void {
     this.lastEffect = Math.max(this.lastEffect, Math.min(time * effectIdsPerMs, effectJumpMax))
   }
 
@@ -346,6 +374,7 @@ export class MachineState {
       digests: { ...schedule },
       ...(version > 0 && { version, clock }),
       ...(kind !== undefined && { kind }),
+      ...(this.founding !== undefined && { founding: this.founding }),
       ...(lineage !== undefined && { lineage }),
       ...(keyRetention !== undefined && { keyRetention }),
       ...(lastRun !== undefined && { lastRun }),
@@ -364,6 +393,7 @@ export class MachineState {
     this.commands = head.commands
     this.sessions = Sessions.read(head.sessions, head.lastSession)
     this.lastEffect = head.lastEffect
+    this.founding = head.founding
     this.lineage = head.lineage
     this.lastRun = head.lastRun
     this.onLeaderAfter = head.onLeaderAfter

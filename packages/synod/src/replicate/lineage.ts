@@ -6,6 +6,9 @@
  * effect's ID, so the IDs from the lost history must not be used again. Members therefore write the name of their
  * lineage into each log entry. When the state machine sees a new name, it skips ahead to unused IDs.
  *
+ * A new cluster may replace one that has lost all its disks, so it begins a lineage too. The state machine names that
+ * one by itself: see machine/founding.ts.
+ *
  * @module
  */
 import { generationOf, type Term } from '../core/index.ts'

@@ -99,6 +99,18 @@ test('a member logs the state of the upgrade, and the finalization has its own c
   expect(member.metrics().commands).toBe(4)
 })
 
+test('a new cluster logs no upgrade', async () => {
+  const cluster = await LocalCluster.create()
+  const lines: string[] = []
+  const log = { ...silent, info: (line: string) => void lines.push(line) }
+  const member = await cluster.start({ ...cluster.options('a', 'a'), machine: counter, log })
+
+  await member.propose(1)
+
+  expect(isFinalized(member)).toBe(true)
+  expect(lines.filter((line) => line.includes('no longer return'))).toEqual([])
+})
+
 test('a command waits for a finalization that is about to happen', async () => {
   const holding = new Set(['a'])
   await simulateReplicas({ ...calm, members: ['a'], holding }, async (replicas) => {

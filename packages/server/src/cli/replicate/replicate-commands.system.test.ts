@@ -30,6 +30,18 @@ test('status shows an upgrade that is held back, until it is finalized', async (
 
   const finalized = await cluster.run('status', '--json')
   expect(JSON.parse(finalized.stdout)).toMatchObject({ upgrade: { finalized: true } })
+  expect((await cluster.run('status')).stdout).toContain('the Synod upgrade is finalized')
+})
+
+test('status mentions no upgrade in a cluster that has never had one', async () => {
+  const cluster = await Cluster.withPortsFor(1)
+  const a = await cluster.start('a')
+  await a.propose(7)
+
+  const { stdout } = await cluster.run('status')
+
+  expect(stdout).toContain('the cluster tolerates no failures')
+  expect(stdout).not.toContain('upgrade')
 })
 
 test('a backup is saved to a file, from which a new cluster is restored', async () => {

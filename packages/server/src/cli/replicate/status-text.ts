@@ -28,13 +28,16 @@ export function statusText(status: ClusterStatus): string {
     ...blockedSwitchLines(status),
     ...timerLines(status),
     toleranceText(status),
-    upgradeText(status),
+    ...upgradeLines(status),
   ].join('\n')
 }
 
-function upgradeText({ upgrade }: ClusterStatus): string {
-  if (upgrade.finalized) return 'the Synod upgrade is finalized'
-  return `the Synod upgrade is not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`
+/** A line about the upgrade of Synod, unless the cluster has never had one. */
+function upgradeLines({ upgrade }: ClusterStatus): string[] {
+  if (!upgrade.finalized) return [`the Synod upgrade is not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`]
+
+  const isAtInitialLevel = upgrade.initialLevel !== undefined && upgrade.initialLevel === upgrade.level
+  return isAtInitialLevel ? [] : ['the Synod upgrade is finalized']
 }
 
 /** A line if the members cannot yet switch to a new version of the application's state machine. */

@@ -14,12 +14,13 @@
  * | 1 | Level 0, without a version of the machine | |
  * | 2 | Level 0, with a version | `version`, `clock`, `kind` |
  * | 3 | Level 1 | `"finalized":true` |
- * | 4 | Level 2 and above | `level`, and possibly `lineage`, `keyRetention`, `lastRun` and `onLeaderAfter` |
+ * | 4 | Level 2 and above | `level`, and possibly `founding`, `lineage`, `keyRetention`, `lastRun` and `onLeaderAfter` |
  *
  * @module
  */
 import { Malformed, type Index } from '../../core/index.ts'
 import type { DigestSchedule } from '../digests/digest-schedule.ts'
+import type { Founding } from '../founding.ts'
 import type { WrittenSessions } from '../sessions.ts'
 import { StorageFailure } from '../storage.ts'
 import { hasFields, isNumber } from '../stored-json.ts'
@@ -50,6 +51,8 @@ export interface Head {
    */
   readonly kind?: string | undefined
   readonly level: number
+  /** Absent if the cluster began below level 3. */
+  readonly founding?: Founding
   /** Names the cluster's history since it was last restored or recovered. Absent if that has never happened. */
   readonly lineage?: string
   /** How long idempotency keys are kept. Absent until the cluster has set it. */
@@ -137,6 +140,10 @@ function isHead(head: unknown): head is Head {
   if (lastRun !== undefined && !Number.isSafeInteger(lastRun)) return false
   if (lineage !== undefined && typeof lineage !== 'string') return false
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false
+
+  const { founding } = head
+  if (founding !== undefined && !hasFields(founding, { lineage: 'string', time: 'number', level: 'number' }))
+    return false
 
   const isSchedule = hasFields(digests, { next: 'number' }) && isList(digests['reports'], isReport)
   // An effect may be any value.

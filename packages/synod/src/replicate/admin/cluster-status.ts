@@ -35,6 +35,8 @@ export interface ClusterStatus {
     readonly obstacle: string | null
     /** The cluster level, which says which features are on. Members of 0.1.0 do not report it. */
     readonly level?: number
+    /** The level at which the cluster began. Absent if that was below level 3. */
+    readonly initialLevel?: number
   }
   /** The numbers of timers. Members of 0.1.0 do not report this. */
   readonly timers?: {
@@ -73,6 +75,7 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
   const { tolerance, members } = member.health.view()
   const blocked = versionSwitch.blockedSwitch
   const { pending, waiting, failed } = machine.state.system.timers
+  const { level, founding } = machine.state
 
   return {
     cluster: member.options.cluster,
@@ -86,7 +89,12 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
       blocked === undefined
         ? null
         : { version: blocked.version, failed: blocked.type === 'migration-failed', reason: blocked.reason },
-    upgrade: { finalized: levelRaiser.isFinished, obstacle: levelRaiser.obstacle ?? null, level: machine.state.level },
+    upgrade: {
+      finalized: levelRaiser.isFinished,
+      obstacle: levelRaiser.obstacle ?? null,
+      level,
+      ...(founding !== undefined && { initialLevel: founding.level }),
+    },
     timers: {
       pending: pending.size,
       waiting: waiting.size,

@@ -27,8 +27,16 @@ export interface MemberStatus {
   /**
    * Rises each time the cluster recovers after a majority has lost records, which may undo commands. Earlier releases
    * do not send it.
+   *
+   * In a cluster with a `lineage`, it begins at the time of the founding. Clients of 0.2.0 compare only this field, and
+   * so they too notice a new cluster in the place of a lost one.
    */
   readonly generation?: number | undefined
+  /**
+   * The random name that the cluster got when it was new. Absent if it began below cluster level 3. A member with a
+   * `problem` may not know it yet.
+   */
+  readonly lineage?: string | undefined
   /** Set if the leader runs a command before it is in the log. Earlier releases do not send it. */
   readonly runsOnLeader?: true | undefined
   /** The members' client addresses, by name. */

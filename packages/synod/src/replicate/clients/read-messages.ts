@@ -99,8 +99,8 @@ function isMemberMessage(head: Head): boolean {
  * Checks what a member says about itself and its cluster, in a `welcome` or a `status` message. `problem` is why it
  * cannot serve commands now. `generation` rises with each recovery from lost data, and earlier releases do not send it.
  */
-function isStatus({ member, leader, problem, generation, addresses }: Head): boolean {
+function isStatus({ member, leader, problem, generation, lineage, addresses }: Head): boolean {
   if (generation !== undefined && !isCount(generation)) return false
   if (!isRecord(addresses) || !Object.values(addresses).every(isText)) return false
-  return isText(member) && isOptionalText(leader) && isOptionalText(problem)
+  return isText(member) && isOptionalText(leader) && isOptionalText(problem) && isOptionalText(lineage)
 }

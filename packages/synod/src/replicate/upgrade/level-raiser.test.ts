@@ -42,7 +42,7 @@ function statusWith(contactOfC: string): EngineStatus {
 class ScriptedMember extends ManualTime {
   readonly self = 'a'
   readonly electionTimeout = 1000
-  readonly machine = { level: 0, commands: 0 }
+  readonly machine = { level: 0, commands: 0, isUnused: true }
   status = statusWith(upgraded)
   /** What the member learns when it catches up. */
   statusAfterRead: EngineStatus | undefined

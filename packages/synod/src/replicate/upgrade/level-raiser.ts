@@ -22,7 +22,7 @@ interface LevelRaiserParts {
     | 'unhealthy'
     | 'greetedAsEarliest'
   >
-  readonly machine: Pick<MachineState, 'level' | 'commands'>
+  readonly machine: Pick<MachineState, 'level' | 'commands' | 'isUnused'>
   readonly signals: Signals
   /** Tells the other members whether this one consents to a raise. `setHolding(true)` withholds that consent. */
   readonly advertisement: Pick<Advertisement, 'setHolding'>
@@ -220,13 +220,19 @@ export class LevelRaiser {
   }
 
   private announceRaise(level: number): void {
-    const { log, signals } = this.parts
-    if (level === newestLevel)
-      log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', { level })
-    else log.info('the cluster level was raised: members can no longer return to a release without it', { level })
+    const { machine, signals } = this.parts
+    // A new cluster raises its level too, but that is not an upgrade.
+    if (!machine.isUnused) this.logRaise(level)
 
     // Calls may have been waiting for the raise.
     signals.progressed.emit()
+  }
+
+  private logRaise(level: number): void {
+    const { log } = this.parts
+    if (level === newestLevel)
+      log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', { level })
+    else log.info('the cluster level was raised: members can no longer return to a release without it', { level })
   }
 
   private logObstacle(): void {

@@ -39,8 +39,8 @@ test('a recovery keeps a rejected command rejected, and pending effects are perf
 
   const restored = await cluster.start(options)
   expect(await restored.read()).toBe(5)
-  // Only the accepted command has an effect: the number 5, with the first ID.
-  await expect.poll(() => perform.mock.calls).toMatchObject([[5, { id: 1 }]])
+  // Only the accepted command has an effect: the number 5.
+  await expect.poll(() => perform.mock.calls).toMatchObject([[5, { id: expect.any(Number) }]])
 })
 
 test('each restore of a backup from a lower level gives new effects unused IDs', async () => {

@@ -84,8 +84,8 @@ export class Router {
   /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
   /**
-   * Keeps the client with one cluster. `refuseIfForeign` closes a link to another cluster, and `refuseIfRecovered` one
-   * to a cluster that has since recovered from a loss of data. Both return whether they have closed it.
+   * Keeps the client with one cluster. `refuseIfForeign` closes a link to another cluster, and `refuseIfOtherHistory`
+   * one to a cluster that has since lost data. Both return whether they have closed it.
    */
   private readonly cluster: ClusterIdentity
   /** The status from which the addresses were last learned. Undefined if the client has never reached a member. */
@@ -259,13 +259,13 @@ export class Router {
       client: this.options.client,
       silenceMs: target.silenceMs,
       welcomed: (link) => {
-        if (this.cluster.refuseIfRecovered(link)) return
+        if (this.cluster.refuseIfOtherHistory(link)) return
         if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
         this.welcomed.add(link)
         this.events.changed()
       },
       changed: (link) => {
-        if (!this.cluster.refuseIfRecovered(link)) this.events.changed()
+        if (!this.cluster.refuseIfOtherHistory(link)) this.events.changed()
       },
       fellSilent: (link, end) => {
         this.stopUsing(link, target, end)

@@ -5,6 +5,7 @@ import { Channel } from '../channel.ts'
 import { writeFailure } from '../failures.ts'
 import { IncomingCall } from './incoming-call.ts'
 import { headLengthMax, protocolVersion, type ClientMessage, type MemberMessage, type Request } from '../messages.ts'
+import type { MemberStatus } from '../messages.ts'
 import { readClientMessage } from '../read-messages.ts'
 import { ServedCalls } from './served-calls.ts'
 import type { Service } from './service.ts'
@@ -53,6 +54,8 @@ export class Connection {
   private readonly calls: ServedCalls
   /** The client's ID, once it has sent its hello. */
   private clientId: string | undefined
+  /** The status that the client has last been sent. Undefined before its hello. */
+  private sentStatus: MemberStatus | undefined
   private lastId = 0
   private silentTicks = 0
 
@@ -99,8 +102,13 @@ export class Connection {
     this.socket.destroy()
   }
 
+  /** Sends the member's status, unless the client has it already. */
   sendStatus(): void {
-    if (this.clientId !== undefined) this.channel.send({ type: 'status', ...this.parts.service.status() })
+    const status = this.parts.service.status()
+    if (this.sentStatus === undefined || status === this.sentStatus) return
+
+    this.sentStatus = status
+    this.channel.send({ type: 'status', ...status })
   }
 
   /**
@@ -193,7 +201,8 @@ export class Connection {
     const { service } = this.parts
     const { cluster, electionTimeout, commands } = service
     this.clientId = clientId
-    this.channel.send({ type: 'welcome', cluster, electionTimeout, commands, ...service.status() })
+    this.sentStatus = service.status()
+    this.channel.send({ type: 'welcome', cluster, electionTimeout, commands, ...this.sentStatus })
   }
 
   /** Returns why a call must not begin, or undefined if it may. */
@@ -221,6 +230,10 @@ export class Connection {
     const { channel } = this
     if (!channel.isOpen) return
     if (channel.unsent > this.parts.budget.limits.buffered) return this.drop('the client does not read its responses')
+
+    // A client sends queries and subscriptions to a member that is not ready, whose history it cannot check yet. It
+    // must learn of that history before it gets a response from it.
+    if (this.sentStatus?.problem !== undefined) this.sendStatus()
 
     channel.send({ type, id }, value)
     this.countBuffers()

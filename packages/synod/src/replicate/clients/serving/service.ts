@@ -101,7 +101,7 @@ function rejectUnencodable(error: unknown): never {
 }
 
 /** Returns `Service.status`, which keeps its last result until something changes. */
-function statusReader({ local, events, execution }: Replica): () => MemberStatus {
+function statusReader({ local, machine, events, execution }: Replica): () => MemberStatus {
   let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
   let lastMembership: Membership | undefined
 
@@ -111,8 +111,9 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
     const leader = leaderId === undefined ? undefined : nameIn(leaderId)
     // Why the member cannot serve commands now, if it cannot.
     const { problem } = events
-    // This rises each time that the cluster recovers after a majority has lost records.
-    const generation = generationOf(term)
+    const { founding } = machine.state
+    const lineage = founding?.lineage
+    const generation = (founding?.time ?? 0) + generationOf(term)
     // Whether the leader runs each command before it is in the log. The field is either true or absent.
     const runsOnLeader = execution.isLeaderRequested || undefined
 
@@ -120,11 +121,12 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
       leader !== status.leader ||
       problem !== status.problem ||
       generation !== status.generation ||
+      lineage !== status.lineage ||
       committedMembership !== lastMembership ||
       runsOnLeader !== status.runsOnLeader
     if (hasChanged) {
       const addresses = addressesIn(committedMembership)
-      status = { member: status.member, leader, problem, generation, runsOnLeader, addresses }
+      status = { member: status.member, leader, problem, generation, lineage, runsOnLeader, addresses }
     }
     lastMembership = committedMembership
     return status

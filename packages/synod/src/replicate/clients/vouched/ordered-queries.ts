@@ -72,7 +72,7 @@ export class OrderedQueries {
    */
   private overview(index: Index): Overview {
     const { machine, local, parts } = this.replica
-    const { commands, position } = machine.state
+    const { commands, position, founding } = machine.state
     const { voters: voterIds, contacts } = local.status.committedMembership
 
     // A member's ID contains its name. Its _contact_ is its metadata, from which `signerIn` reads its public key.
@@ -85,7 +85,10 @@ export class OrderedQueries {
       const [url] = readContact(contacts[id]).clientUrls
       return { name, key, address: url?.replace(/^https?:\/\//, '') }
     })
-    return { cluster: parts.settings.cluster, index, commands, position, voters }
+
+    // Without a lineage, members of 0.2.0 may take part, and the result must have the same text as theirs.
+    const overview = { cluster: parts.settings.cluster, index, commands, position, voters }
+    return founding === undefined ? overview : { ...overview, lineage: founding.lineage }
   }
 }
 

@@ -5,6 +5,8 @@
 export interface Overview {
   /** The ID of the cluster. */
   readonly cluster: string
+  /** The random name that the cluster got when it was new. Absent if it began below cluster level 3. */
+  readonly lineage?: string
   /** The log index at which the query has run. */
   readonly index: number
   /** How many commands were applied until then. */

@@ -6,6 +6,7 @@
 
 import { Rejected, type Failure } from '../../../core/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
+import { refuseIfOtherLineage } from '../calling/cluster-identity.ts'
 import { parseAddress } from '../calling/dial.ts'
 import { Link } from '../calling/link.ts'
 import type { RouterOptions } from '../calling/router.ts'
@@ -44,6 +45,11 @@ export class Panel {
   voters: Voters
   /** The cluster's ID. If the application has not configured it, it is unknown until the first call of `adopt`. */
   private cluster: string | undefined
+  /**
+   * The first overview, whose lineage the client keeps to. A member's own report of its lineage is not signed, but a
+   * false one excludes only that member.
+   */
+  private firstOverview: Overview | undefined
   private readonly options: PanelOptions
   private readonly onLinksChanged: () => void
   /** For each address: its connection (`link`) if it has one, its latest `problem`, and when to connect again. */
@@ -61,11 +67,24 @@ export class Panel {
     for (const address of options.addresses) this.endpoints.set(address, newEndpoint())
   }
 
-  /** The connections that are ready for questions: their member has completed the handshake with a welcome message. */
+  /**
+   * The connections that are ready for questions: their member has completed the handshake with a welcome message, and
+   * has reported the cluster's lineage.
+   */
   get links(): Link[] {
     return [...this.endpoints.values()].flatMap(({ link, isWelcomed }) =>
-      link !== undefined && isWelcomed ? link : [],
+      link !== undefined && isWelcomed && this.hasLineage(link) ? link : [],
     )
+  }
+
+  private hasLineage({ status }: Link): boolean {
+    return this.firstOverview === undefined || status.lineage === this.firstOverview.lineage
+  }
+
+  /** Called with each status of a member, which may make its connection usable, or show that it never will be. */
+  private onStatus(link: Link): void {
+    if (this.firstOverview !== undefined) refuseIfOtherLineage(link, this.firstOverview.lineage)
+    this.onLinksChanged()
   }
 
   /** Connects to each address that has no connection, once its pause is over. A busy client calls this periodically. */
@@ -83,11 +102,12 @@ export class Panel {
       client,
       tls: tls?.(),
       silenceMs: toleratedSilenceMs(endpoint),
-      welcomed: () => {
+      welcomed: (link) => {
         endpoint.isWelcomed = true
         this.hasEverConnected = true
-        this.onLinksChanged()
+        this.onStatus(link)
       },
+      changed: (link) => this.onStatus(link),
       ended: (_link, end) => {
         recordEndedConnection(endpoint, end)
         this.onLinksChanged()
@@ -141,7 +161,8 @@ export class Panel {
    * The caller must have received the same one from f + 1 members. The panel keeps all configured addresses, and adds
    * the published addresses of voters that the configuration does not list.
    */
-  adopt({ cluster, voters }: Overview): void {
+  adopt(overview: Overview): void {
+    const { cluster, voters } = overview
     const wantedAddresses = new Set(this.options.addresses)
     for (const { key, address } of voters) {
       const isConfigured = this.options.voters.has(key)
@@ -149,6 +170,7 @@ export class Panel {
     }
 
     this.cluster ??= cluster
+    this.firstOverview ??= overview
     this.voters = new Map(voters.map(({ key, name }) => [key, name]))
 
     for (const address of wantedAddresses) if (!this.endpoints.has(address)) this.endpoints.set(address, newEndpoint())
