@@ -6,7 +6,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
   core: [],
   chain: ['core'],
   protocols: ['core', 'chain'],
-  wire: [],
+  wire: ['core'],
   store: ['core', 'wire'],
   history: ['core'],
   machine: ['core'],

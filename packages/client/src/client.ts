@@ -1,4 +1,4 @@
-import { aFunction, aPositiveNumber, checkValue, interruptible } from 'synod/internal/core'
+import { aFunction, aPositiveNumber, checkValue, interruptible, withSwitches } from 'synod/internal/core'
 import {
   isReadOnly,
   isSerializable,
@@ -405,7 +405,8 @@ export class Client implements AsyncDisposable {
 
 /** Separates etcd's flags from the documented options. `previous` is the documented name of `prevKv`. */
 function splitEtcdFlags(given: PutOptions & Partial<PutFlags>): { flags: PutFlags; options: PutOptions } {
-  const { prevKv = given.previous ?? false, ignoreValue = false, ignoreLease = false, ...options } = given
+  const converted = withSwitches(given, ['prevKv', 'ignoreValue', 'ignoreLease'])
+  const { prevKv = given.previous ?? false, ignoreValue = false, ignoreLease = false, ...options } = converted
   return { flags: { prevKv, ignoreValue, ignoreLease }, options }
 }
 

@@ -1,3 +1,5 @@
+import { recognizeInAllCopies } from 'synod/internal/core'
+
 export { Rejected, Unknown } from 'synod/internal/core'
 
 /**
@@ -5,6 +7,10 @@ export { Rejected, Unknown } from 'synod/internal/core'
  * replaced. Read the keys again, and watch from the revision after that read.
  */
 export class Compacted extends Error {
+  static {
+    recognizeInAllCopies(this, 'Compacted')
+  }
+
   override readonly name = 'Compacted'
   /** The oldest revision that can be watched. After a recovery, the new cluster's next revision. */
   readonly oldest: number
@@ -28,6 +34,10 @@ export class ClusterReplaced extends Compacted {
  * keys may be gone, and another client may now hold the lock or be the leader.
  */
 export class LeaseLost extends Error {
+  static {
+    recognizeInAllCopies(this, 'LeaseLost')
+  }
+
   override readonly name = 'LeaseLost'
   constructor(why: string) {
     super(`the lease was lost: ${why}`)

@@ -93,3 +93,15 @@ test("the client's timeout does not limit the wait for a lock, but a signal does
     expect(performance.now() - start).toBeGreaterThanOrEqual(5000)
   })
 })
+
+test("the text 'false' turns an option off", async () => {
+  await simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) => {
+    const client = world.connect()
+
+    await client.put('a', '1', untyped({ ignoreValue: 'false' }))
+    await client.transaction({ if: [untyped({ key: 'a', exists: 'false' })], do: [{ put: 'a', value: '2' }] })
+
+    expect((await client.get('a'))?.value).toBe('1')
+    await expect(client.get('a', untyped({ serializable: 'maybe' }))).rejects.toThrow('must be true or false')
+  })
+})

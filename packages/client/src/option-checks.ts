@@ -14,6 +14,7 @@ import {
   aString,
   checkOptions,
   checkReleasedOptions,
+  readSwitch,
 } from 'synod/internal/core'
 import type { Advice, Rule, Rules } from 'synod/internal/core'
 import type { ChannelTls } from 'synod/internal/grpc'
@@ -94,5 +95,7 @@ const userRules: Rules<Credentials> = { name: anyValue, password: anyValue }
 export function checkConnect(options: Options.ConnectOptions): void {
   checkReleasedOptions('connect', options, connectRules)
   if (options.tls !== undefined) checkReleasedOptions("connect's `tls`", options.tls, tlsRules)
+  // This throws for text that means neither true nor false.
+  readSwitch('insecureSkipVerify', options.tls?.insecureSkipVerify)
   if (options.user !== undefined) checkReleasedOptions("connect's `user`", options.user, userRules)
 }

@@ -1,6 +1,7 @@
 import { Code } from 'synod/internal/grpc'
 import { rangeOf, readRangeResponse, writeRange } from 'synod/internal/wire'
 import type { ProtoWriter, RangeRequest, RangeResponse } from 'synod/internal/wire'
+import { readSwitch } from 'synod/internal/core'
 import type { Cluster } from './cluster/cluster.ts'
 import { Rejected } from './errors.ts'
 import type { Keys } from './keys.ts'
@@ -69,7 +70,8 @@ export class RangeReader {
   private requestFor(keys: Keys, options: GetOptions): RangeRequest {
     const { key, rangeEnd } = this.namespace.range(keys)
     // In etcd's API, revision 0 means the newest revision, and limit 0 means no limit.
-    const { revision = 0, limit = 0, serializable = false, keysOnly = false } = options
+    const { revision = 0, limit = 0, keysOnly = false } = options
+    const serializable = readSwitch('serializable', options.serializable)
     return rangeOf(key, { rangeEnd, revision, limit, serializable, keysOnly })
   }
 

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { aBoolean, anyValue, checkOptions, checkReleasedOptions } from 'synod/internal/core'
+import { aBoolean, anyValue, checkOptions, checkReleasedOptions, readSwitch } from 'synod/internal/core'
 import type { Rules } from 'synod/internal/core'
 import { compareResults, compareTargets, noBytes, putOf, rangeOf } from 'synod/internal/wire'
 import type {
@@ -57,7 +57,7 @@ function compareOf(condition: Condition, namespace: Namespace): Compare {
   if ('exists' in condition) {
     checkReleasedOptions('a condition on `exists`', condition, { key: anyValue, exists: anyValue })
     // etcd has no test for existence. A key exists if its create revision is greater than 0.
-    const result = condition.exists ? compareResults.greater : compareResults.equal
+    const result = readSwitch('exists', condition.exists) ? compareResults.greater : compareResults.equal
     const operand = { field: 'createRevision', number: 0 } as const
     return { key, rangeEnd: noBytes, result, target: compareTargets.createRevision, operand }
   }

@@ -21,7 +21,7 @@ import { isYes, parseTime } from './options.ts'
 import { resolveNetwork } from './resolve-network.ts'
 import { copiedSettingsOf, type ServerConfig } from './server-config.ts'
 import { SettingChecks } from './setting-lines.ts'
-import { withDefaults } from './setting-table.ts'
+import { withBooleans, withDefaults } from './setting-table.ts'
 import { startSettings, type StartOptions, type StartValues } from './start-settings.ts'
 
 /** The options of `synod start`, with every default filled in. */
@@ -32,7 +32,7 @@ type Options = StartOptions & StartValues
  * directory. Throws one error that lists every problem with its flag.
  */
 export function resolveConfig(given: StartOptions): ServerConfig {
-  const options = withDefaults<Options>(startSettings, given)
+  const options = withDefaults<Options>(startSettings, withBooleans(startSettings, given))
 
   // Parsing the command line has already found two kinds of problems with settings that were meant for etcd. A flag
   // without effect is worth a warning. An `ETCD_*` variable that would be unsafe to ignore is an error.

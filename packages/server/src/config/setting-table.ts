@@ -1,3 +1,4 @@
+import { withSwitches } from 'synod/internal/core'
 import type { Setting } from './options.ts'
 
 // Each setting of `synod start` is declared once, as a row of a table. The row defines its flag, environment variable,
@@ -69,6 +70,13 @@ export function withDefaults<Values>(settings: readonly Setting[], given: Partia
     if (fallback !== undefined) values[fieldName(flag)] ??= fallback
   }
   return values as Values
+}
+
+/** Converts the settings that are booleans. A program that embeds the server may pass text such as 'false' for them. */
+export function withBooleans<Values extends object>(settings: readonly Setting[], values: Values): Values {
+  const booleans = settings.filter(({ argument }) => argument === undefined)
+  const names = booleans.map(({ flag }) => fieldName(flag) as keyof Values & string)
+  return withSwitches(values, names)
 }
 
 function fieldName(flag: string): string {

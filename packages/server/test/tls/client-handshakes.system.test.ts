@@ -71,6 +71,14 @@ describe('our client', () => {
     expect(String(withoutCa)).toContain('issued by an untrusted CA')
   })
 
+  test("verifies the server if `insecureSkipVerify` is the text 'false'", async () => {
+    const { port } = await startEchoServer()
+
+    const outcome = await callEcho(port, { tls: { ...clientPem, insecureSkipVerify: 'false' as never } })
+
+    expect(String(outcome)).toContain('issued by an untrusted CA')
+  })
+
   test('skips verification if told to', async () => {
     const { port } = await startEchoServer()
     expect(await callEcho(port, { tls: { ...clientPem, insecureSkipVerify: true } }, 'localhost')).toEqual(echoedBytes)

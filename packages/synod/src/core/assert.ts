@@ -1,5 +1,11 @@
+import { recognizeInAllCopies } from './copies.ts'
+
 /** Thrown when an internal invariant is broken. It indicates a bug, and halts the node. */
 export class AssertionFailed extends Error {
+  static {
+    recognizeInAllCopies(this, 'AssertionFailed')
+  }
+
   override readonly name = 'AssertionFailed'
 }
 

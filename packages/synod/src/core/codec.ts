@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from './copies.ts'
 import { assert } from './assert.ts'
 import type { Command, NodeId, SnapshotId } from './contract.ts'
 import type { Checksum } from './ports.ts'
@@ -69,6 +70,10 @@ export interface Codec<Message, Durable> {
  * Thrown when bytes from a peer or a file do not have the expected format. It does not indicate a bug in this process.
  */
 export class Malformed extends Error {
+  static {
+    recognizeInAllCopies(this, 'Malformed')
+  }
+
   override readonly name = 'Malformed'
 }
 
@@ -77,6 +82,10 @@ export class Malformed extends Error {
  * the code `incompatible`, and keeps its files.
  */
 export class Incompatible extends Error {
+  static {
+    recognizeInAllCopies(this, 'Incompatible')
+  }
+
   override readonly name = 'Incompatible'
 }
 

@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from './copies.ts'
 import type { ChangeRefused } from './contract.ts'
 
 /**
@@ -9,6 +10,10 @@ import type { ChangeRefused } from './contract.ts'
  * `synod` and `synod/client` export the same two classes.
  */
 export class SynodError<Detail extends { readonly code: string }> extends Error {
+  static {
+    recognizeInAllCopies(this, 'SynodError')
+  }
+
   /** The machine-readable reason. Check `detail.code` instead of parsing the message. */
   readonly detail: Detail
 
@@ -82,6 +87,10 @@ const failedPrecondition = 9
 
 /** The operation was not applied and never will be, so it is safe to repeat. */
 export class Rejected extends SynodError<RejectedDetail> {
+  static {
+    recognizeInAllCopies(this, 'Rejected')
+  }
+
   override readonly name = 'Rejected'
   /**
    * The gRPC status code of a failed RPC, such as 7 if permission was denied, or 14 if no member responded. It is 9
@@ -125,6 +134,10 @@ export type UnknownDetail =
 
 /** The operation may have been applied, or may still be. Read the state before you repeat it. */
 export class Unknown extends SynodError<UnknownDetail> {
+  static {
+    recognizeInAllCopies(this, 'Unknown')
+  }
+
   override readonly name = 'Unknown'
 
   /**

@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from './copies.ts'
 import type { Index, Membership, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 import type { Failure } from './errors.ts'
 
@@ -84,6 +85,10 @@ export type DiskErrorCode = 'no-space' | 'no-descriptor' | 'not-found' | 'unread
 
 /** A failed `Disk` operation. */
 export class DiskError extends Error {
+  static {
+    recognizeInAllCopies(this, 'DiskError')
+  }
+
   override readonly name = 'DiskError'
   readonly code: DiskErrorCode
   constructor(code: DiskErrorCode, message: string, cause?: unknown) {

@@ -31,6 +31,10 @@ export function withSwitches<Options extends object>(
   const unconverted = names.filter((name) => options[name] !== undefined && typeof options[name] !== 'boolean')
   if (unconverted.length === 0) return options
 
-  const converted = unconverted.map((name) => [name, readSwitch(name, options[name])] as const)
+  // Null counts as not set, so that the switch keeps its default.
+  const converted = unconverted.map((name) => {
+    const value = options[name]
+    return [name, value === null ? undefined : readSwitch(name, value)] as const
+  })
   return { ...options, ...Object.fromEntries(converted) }
 }

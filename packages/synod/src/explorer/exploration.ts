@@ -1,4 +1,4 @@
-import { messageOf } from '../core/index.ts'
+import { messageOf, recognizeInAllCopies } from '../core/index.ts'
 import type { Step } from './search/path.ts'
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
@@ -22,6 +22,10 @@ export interface Exploration {
 
 /** The text is not a model checker replay file, or has another version. */
 export class ExplorationUnreadable extends Error {
+  static {
+    recognizeInAllCopies(this, 'ExplorationUnreadable')
+  }
+
   override readonly name = 'ExplorationUnreadable'
 }
 

@@ -1,4 +1,4 @@
-import { printable } from '../core/index.ts'
+import { printable, recognizeInAllCopies } from '../core/index.ts'
 
 /**
  * The operations that clients performed, with their times and outcomes. Each client has at most one operation in
@@ -70,6 +70,10 @@ export type Change =
  * position.
  */
 export class MalformedHistory extends Error {
+  static {
+    recognizeInAllCopies(this, 'MalformedHistory')
+  }
+
   override readonly name = 'MalformedHistory'
 
   constructor(message: string) {

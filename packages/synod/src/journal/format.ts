@@ -1,4 +1,12 @@
-import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writer } from '../core/index.ts'
+import {
+  formatVersions,
+  Malformed,
+  Reader,
+  recognizeInAllCopies,
+  type Checksum,
+  type Codec,
+  type Writer,
+} from '../core/index.ts'
 
 // The bytes of a journal, which journal.ts writes and recovery.ts reads (docs/contribute/formats.md has the tables). A
 // journal consists of _segments_, which are files of fixed size:
@@ -120,6 +128,10 @@ export interface RecordHeader {
 
 /** The file has a format version that this release does not support. */
 export class UnknownFormat extends Error {
+  static {
+    recognizeInAllCopies(this, 'UnknownFormat')
+  }
+
   override readonly name = 'UnknownFormat'
 }
 

@@ -1,4 +1,4 @@
-import { assert, DiskError, finish, present, Reader, Writer } from '../core/index.ts'
+import { assert, DiskError, finish, present, Reader, recognizeInAllCopies, Writer } from '../core/index.ts'
 import type { Checksum, Codec, Disk, RunSteps, Steps } from '../core/index.ts'
 import {
   encodeHead,
@@ -51,6 +51,10 @@ export interface JournalDependencies<Durable> {
 
 /** No part of the journal can be read. `cause` is set if the disk failed to read it. */
 export class JournalUnreadable extends Error {
+  static {
+    recognizeInAllCopies(this, 'JournalUnreadable')
+  }
+
   override readonly name = 'JournalUnreadable'
 }
 

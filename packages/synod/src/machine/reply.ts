@@ -1,5 +1,11 @@
+import { recognizeInAllCopies } from '../core/index.ts'
+
 /** The result of `reply`. */
 export class Reply<State, Answer, Effect> {
+  static {
+    recognizeInAllCopies(this, 'Reply')
+  }
+
   readonly state: State
   readonly answer: Answer
   readonly effects: readonly Effect[]

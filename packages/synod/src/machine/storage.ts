@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from '../core/index.ts'
 import type { Checksum, Logger, SnapshotSink, SnapshotSource } from '../core/index.ts'
 import type { ApplyContext } from './command-context.ts'
 import type { RulesInForce } from './log/levels.ts'
@@ -166,6 +167,10 @@ export interface StateDigest {
 
 /** Thrown by a `Storage` for a local failure, such as a full disk. It stops the member, and never rejects a command. */
 export class StorageFailure extends Error {
+  static {
+    recognizeInAllCopies(this, 'StorageFailure')
+  }
+
   /** The class name, which identifies the error in logs. */
   override readonly name = 'StorageFailure'
   /** The code with which the member stops. Default: `disk`. */

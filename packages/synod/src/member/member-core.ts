@@ -1,4 +1,4 @@
-import { assert } from '../core/index.ts'
+import { assert, withSwitches } from '../core/index.ts'
 import type {
   Codec,
   Command,
@@ -96,7 +96,9 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly halt: (reason: Halt) => void
 
   constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
-    const { ports, options, codec } = parts
+    const { ports, codec } = parts
+    const switches = ['acceptRevertedMajority', 'fastFailover', 'watermarks', 'acknowledgesFirst'] as const
+    const options = withSwitches(parts.options, switches)
     const timers = new Timers(ports.clock)
     this.ports = ports
     this.options = options

@@ -36,3 +36,17 @@ test('known options cause no warning', () => {
 
   expect(emitWarning).not.toHaveBeenCalled()
 })
+
+test('`insecure` may be text, which means what it says', () => {
+  const checking = (insecure: unknown) => () =>
+    checkOptions({ ...validOptions, members: { a: '192.0.2.1:7001' }, insecure: insecure as boolean })
+
+  expect(checking('false')).toThrow('is not a loopback address')
+  expect(checking('flase')).toThrow('insecure must be true or false')
+  expect(checking('true')).not.toThrow()
+  expect(checking(1)).not.toThrow()
+})
+
+test('`join` must not be text that means neither true nor false', () => {
+  expect(() => checkOptions({ ...validOptions, join: 'never' as never })).toThrow('join must be true or false')
+})

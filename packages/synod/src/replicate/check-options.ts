@@ -1,5 +1,5 @@
 import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../assembly/names/index.ts'
-import { anyValue, checkReleasedOptions, checkSpelling, type Rules } from '../core/index.ts'
+import { anyValue, checkReleasedOptions, checkSpelling, readSwitch, type Rules } from '../core/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
 import { checkName } from './names.ts'
 import { silent, type ReplicateOptions } from './options.ts'
@@ -75,6 +75,8 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
   for (const name of ['holdUpgrade', 'acceptRevertedMajority'])
     if (typeof (options[name] ?? false) !== 'boolean') throw new TypeError(`${name} must be true or false`)
+  // This throws for text that means neither true nor false.
+  readSwitch('join', options['join'])
 
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
@@ -149,7 +151,9 @@ function checkPriority(engine: EngineName, priority = 0): void {
 
 /** Checks the options of a cluster that tolerates Byzantine faults. */
 function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machine'>): void {
-  const { members, signing, perform, join = false, insecure = false } = options
+  const { members, signing, perform } = options
+  const join = readSwitch('join', options.join)
+  const insecure = readSwitch('insecure', options.insecure)
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
 

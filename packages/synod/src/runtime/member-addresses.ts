@@ -1,3 +1,4 @@
+import { readSwitch } from '../core/index.ts'
 import { addressIn, type Address } from '../member/membership/contact.ts'
 import { certificatesIn, type MemberTls, type TlsFiles } from './member-tls.ts'
 
@@ -29,7 +30,8 @@ export interface Addresses {
 
 /** Checks and parses the addresses in the options. Throws a `TypeError` that says what to change. */
 export function checkAddresses(options: AddressOptions): Addresses {
-  const { node, members, insecure = false } = options
+  const { node, members } = options
+  const insecure = readSwitch('insecure', options.insecure)
   const tls = certificatesIn(options)
   if (!Object.hasOwn(members, node))
     throw new TypeError(`node: ${node} is not one of the members (${Object.keys(members).join(', ')})`)

@@ -22,3 +22,15 @@ test("a member applies its own rules to a joiner's address", () => {
   expect(joinerUrlProblem('https://192.0.2.1:7005', { ...member, tls })).toBe(undefined)
   expect(joinerUrlProblem('http://127.0.0.1:7005', { ...member, tls })).toContain('all participants use `tls`')
 })
+
+test('`insecure` and `signs` may be text, which means what it says', () => {
+  const joiner = (signs: string) => ({
+    ...member,
+    node: 'e',
+    join: { address: '127.0.0.1:7005', signs: signs as never },
+  })
+
+  expect(joinerUrlProblem('http://192.0.2.1:7005', { ...member, insecure: 'false' as never })).toContain('loopback')
+  expect(groupOf(joiner('true')).role).toBe('signer')
+  expect(groupOf(joiner('false')).role).toBe('observer')
+})

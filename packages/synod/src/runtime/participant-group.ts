@@ -1,4 +1,4 @@
-import { checkSpelling, isNodeId, type NodeId } from '../core/index.ts'
+import { checkSpelling, isNodeId, readSwitch, type NodeId } from '../core/index.ts'
 import { addressIn, writeContact, type Address } from '../member/index.ts'
 import { signerFeature, type Role } from '../participant/index.ts'
 import { checkAddresses, isLoopback, type AddressOptions } from './member-addresses.ts'
@@ -70,7 +70,8 @@ export function groupOf(options: GroupOptions): Group {
   const common = { members, contacts, listen }
 
   if (join === undefined) return { ...common, role: 'member', ownContact: contactOf(node), joinersMax }
-  if (join.signs !== true) return { ...common, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
+  if (!readSwitch('join.signs', join.signs))
+    return { ...common, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
 
   // A signer that loses its data directory forgets what it has signed, so it must not come back under the same name.
   // It therefore marks itself as a signer in its contact. The members then record the ID of its directory, and refuse
@@ -100,12 +101,12 @@ function checkJoiner({ node, members }: GroupOptions, join: Join): void {
  * A member calls this with its own options when a joiner asks to be reached at `url`. Returns why the member must not
  * connect there, or undefined if it may. The rules are the same as for the members' own addresses.
  */
-export function joinerUrlProblem(url: string, { tls, tlsFiles, insecure = false }: AddressOptions): string | undefined {
+export function joinerUrlProblem(url: string, { tls, tlsFiles, insecure }: AddressOptions): string | undefined {
   const address = addressIn(url)
   if (address === undefined || address.port === 0) return 'its address is not host:port'
 
   const usesTls = (tls ?? tlsFiles) !== undefined
   if (address.secure !== usesTls) return 'either all participants use `tls`, or none'
-  if (usesTls || insecure || isLoopback(address.host)) return undefined
+  if (usesTls || readSwitch('insecure', insecure) || isLoopback(address.host)) return undefined
   return `${address.host} is not a loopback address, and the member has neither \`tls\` nor \`insecure\``
 }

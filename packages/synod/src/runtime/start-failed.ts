@@ -1,4 +1,4 @@
-import { SynodError } from '../core/index.ts'
+import { recognizeInAllCopies, SynodError } from '../core/index.ts'
 
 /**
  * Why a member could not start: its directory is `locked` by another process, the `directory` is unusable, or it cannot
@@ -11,5 +11,9 @@ export type StartFailedDetail =
 
 /** Thrown when a member cannot use its data directory or its address. The message says how to fix the problem. */
 export class StartFailed extends SynodError<StartFailedDetail> {
+  static {
+    recognizeInAllCopies(this, 'StartFailed')
+  }
+
   override readonly name = 'StartFailed'
 }

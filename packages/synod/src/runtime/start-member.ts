@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from '../core/index.ts'
 import type { Halt, Host, Logger, NodeId, Ports } from '../core/index.ts'
 import { withResolvers } from '../platform/index.ts'
 import { dataDirectories, type DataDirectory } from './disk/data-directory.ts'
@@ -81,6 +82,10 @@ export interface RunningMember {
 
 /** The member halted while it was being started. */
 export class HaltedAtStart extends Error {
+  static {
+    recognizeInAllCopies(this, 'HaltedAtStart')
+  }
+
   override readonly name = 'HaltedAtStart'
   readonly halt: Halt
 

@@ -1,3 +1,5 @@
+import { recognizeInAllCopies } from '../core/index.ts'
+
 // The constants and errors of the protobuf wire format, for `ProtoReader` and `ProtoWriter`. The codecs for keys,
 // watches and leases use those directly, because a reflection-based library takes ten to thirty times as long.
 //
@@ -7,11 +9,19 @@
 
 /** The bytes are not a message of the expected type. */
 export class WireError extends Error {
+  static {
+    recognizeInAllCopies(this, 'WireError')
+  }
+
   override readonly name = 'WireError'
 }
 
 /** A message is nested deeper than any valid request can be. */
-export class TooDeep extends WireError {}
+export class TooDeep extends WireError {
+  static {
+    recognizeInAllCopies(this, 'TooDeep')
+  }
+}
 
 /** A message has more elements than the reader accepts. Decoding stops at the first one too many. */
 export class TooMany extends WireError {}
@@ -24,6 +34,10 @@ export const listLengthMax = 1024
 
 /** A message is too large to send. The error uses grpc-go's wording, followed by advice. */
 export class TooLong extends Error {
+  static {
+    recognizeInAllCopies(this, 'TooLong')
+  }
+
   override readonly name = 'TooLong'
 
   constructor(bytes: number, bytesMax: number) {

@@ -1,4 +1,4 @@
-import { SynodError } from '../../core/index.ts'
+import { recognizeInAllCopies, SynodError } from '../../core/index.ts'
 import { DoubleSha256, headerBytes } from '../double-sha256.ts'
 import type { BlockReader } from './block-reader.ts'
 import { readHeader } from './header.ts'
@@ -22,6 +22,10 @@ export type BlockProblem = 'no-coinbase' | 'repeated-transactions' | 'wrong-merk
  * another copy of the block may have the correct transactions.
  */
 export class InvalidBlock extends SynodError<{ readonly code: BlockProblem }> {
+  static {
+    recognizeInAllCopies(this, 'InvalidBlock')
+  }
+
   override readonly name = 'InvalidBlock'
 }
 

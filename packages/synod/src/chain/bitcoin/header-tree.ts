@@ -1,4 +1,4 @@
-import { readWords, SynodError } from '../../core/index.ts'
+import { readWords, recognizeInAllCopies, SynodError } from '../../core/index.ts'
 import { DoubleSha256, hashOfText, hashText, isAtMost } from '../double-sha256.ts'
 import { targetOf, workOf } from '../target.ts'
 import { offsets, readBits, readTime, readVersion, writeHeader } from './header.ts'
@@ -21,6 +21,10 @@ export type HeaderProblem =
  * again once its parent has been added.
  */
 export class InvalidHeader extends SynodError<HeaderProblem> {
+  static {
+    recognizeInAllCopies(this, 'InvalidHeader')
+  }
+
   override readonly name = 'InvalidHeader'
 }
 

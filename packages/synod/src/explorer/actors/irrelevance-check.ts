@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import type { IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
 import type { EnvironmentOf, Participant } from './system.ts'
@@ -8,6 +9,10 @@ import type { Transitions } from './transitions.ts'
 
 /** Thrown by a search with `System.prove` if a message that `System.dead` selected has an effect after all. */
 export class NotIrrelevant extends Error {
+  static {
+    recognizeInAllCopies(this, 'NotIrrelevant')
+  }
+
   override readonly name = 'NotIrrelevant'
 }
 

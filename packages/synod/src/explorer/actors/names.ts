@@ -1,4 +1,4 @@
-import { isInstance } from '../../core/index.ts'
+import { isInstance, recognizeInAllCopies } from '../../core/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { unordered, type Image, type Outcome } from './image.ts'
@@ -77,6 +77,10 @@ export class Names {
  * unsound.
  */
 export class NamesMatter extends Error {
+  static {
+    recognizeInAllCopies(this, 'NamesMatter')
+  }
+
   override readonly name = 'NamesMatter'
 }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Logger } from '../../core/index.ts'
+import { withSwitches, type Logger } from '../../core/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { Counts } from '../counters.ts'
 import { Connection, type ConnectionLimits } from '../http2/connection.ts'
@@ -33,7 +33,8 @@ export type { ChannelTls }
 
 /** Opens a channel to a gRPC server. It connects in the background, and queues calls until it is ready. */
 export function connect(host: string, port: number, options: ChannelOptions = {}): GrpcChannel {
-  return new ClientConnection(connectSocket(host, port, options.tls), `${host}:${port}`, options)
+  const checked = withSwitches(options, ['unref'])
+  return new ClientConnection(connectSocket(host, port, checked.tls), `${host}:${port}`, checked)
 }
 
 /** The limits that a client applies to its server. They are higher than those that a server applies to clients. */

@@ -1,5 +1,6 @@
 import { connect as connectPlain, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { readSwitch } from '../../core/index.ts'
 import { checkServerName, keepAlive, lookupName } from '../../platform/index.ts'
 
 /** A client's TLS settings. Certificates and keys are in PEM format. */
@@ -18,7 +19,8 @@ export interface ChannelTls {
 export function connectSocket(host: string, port: number, tls: ChannelTls | undefined): Socket {
   if (tls === undefined) return connectPlain({ host, port, lookup: lookupName, noDelay: true, ...keepAlive })
 
-  const { insecureSkipVerify = false, ca, cert, key } = tls
+  const { ca, cert, key } = tls
+  const insecureSkipVerify = readSwitch('insecureSkipVerify', tls.insecureSkipVerify)
   const socket = connectTls({
     host,
     port,

@@ -1,9 +1,14 @@
+import { recognizeInAllCopies } from '../../core/index.ts'
 import { messagePrefixLength, Stream } from '../http2/stream.ts'
 import { Flag } from '../http2/frames.ts'
 import { Code } from '../status.ts'
 
 /** The error for a failed call. `code` is the gRPC status code. */
 export class GrpcError extends Error {
+  static {
+    recognizeInAllCopies(this, 'GrpcError')
+  }
+
   override readonly name = 'GrpcError'
   readonly code: number
   /** If false, no server can have acted on the call, so it is safe to retry even if it is not idempotent. */

@@ -122,6 +122,10 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return this.isWritable && this.rules.cluster.iterationLimit
   }
 
+  takesTextForTrue(): boolean {
+    return this.isWritable && !this.rules.cluster.reverseAsText
+  }
+
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { definition, views } = this.contents
     const result = this.runWritable('apply', () => definition.apply(views, command, context))

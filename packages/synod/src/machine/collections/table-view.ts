@@ -1,3 +1,4 @@
+import { readSwitch } from '../../core/index.ts'
 import { freeze } from '../freeze.ts'
 import { decodeValue, encodeValue } from '../values.ts'
 import { IterationBudget } from './iteration-budget.ts'
@@ -16,6 +17,8 @@ export interface TableAccess {
   put(name: string, key: TableKey, row: string): string
   /** Whether an iteration that begins now must fail if it seems endless, as it must in a command or a migration. */
   limitsIteration?(): boolean
+  /** Whether any text in the option `reverse` counts as true, as it does in the commands of earlier releases. */
+  takesTextForTrue?(): boolean
 }
 
 /**
@@ -85,7 +88,8 @@ export class TableView implements Table<TableKey, unknown> {
     }
 
     // Going backward, take the entries before the range's end, and stop at the first one that is before its start.
-    if (reverse) return this.entries(isBeforeEnd, 'before', isBeforeStart)
+    const isReverse = this.#access.takesTextForTrue?.() === true ? reverse : readSwitch('reverse', reverse)
+    if (isReverse) return this.entries(isBeforeEnd, 'before', isBeforeStart)
 
     const isPastEnd = (key: TableKey): boolean => !isBeforeEnd(key)
     return this.entries(isBeforeStart, 'after', isPastEnd)

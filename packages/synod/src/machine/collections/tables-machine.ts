@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from '../../core/index.ts'
 import type { Handlers } from '../declared/handlers.ts'
 import type { PlainMachine } from '../plain/plain-machine.ts'
 import type { Storage, StorageMachine, StorageOptions } from '../storage.ts'
@@ -15,6 +16,10 @@ export type TablesVersion = TablesDefinition & {
 
 /** The result of `collections`: all versions of the machine, oldest first. */
 export class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
+  static {
+    recognizeInAllCopies(this, 'TablesMachine')
+  }
+
   /** The numbers of all versions: first the plain ones, and then those with tables. */
   readonly versions: readonly number[]
   /** The plain versions. There may be none. */

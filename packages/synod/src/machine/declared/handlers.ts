@@ -7,11 +7,12 @@
  *
  * @module
  */
-import { Rejected } from '../../core/index.ts'
+import { recognizeInAllCopies, Rejected } from '../../core/index.ts'
 import type { MachineApi } from './api-types.ts'
 import type { Declarations } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from '../rollout.ts'
 import type { CommandContext } from '../command-context.ts'
+import { newestLevel } from '../log/levels.ts'
 import { buildHandlers, checkedSchema, plainEntriesOf, type Handler } from './handler-table.ts'
 
 /** The declarations before they are validated. JavaScript callers can pass anything. */
@@ -36,6 +37,11 @@ const shownNameLengthMax = 100
 
 /** The commands and queries that one version of a machine declares. */
 export class Handlers {
+  static {
+    // A machine from a release with other rules would not follow those of the member.
+    recognizeInAllCopies(this, `Handlers of level ${newestLevel}`)
+  }
+
   /** Carries the machine's types for the compiler. It is never set. */
   declare readonly types?: MachineApi
   readonly version: number
@@ -190,5 +196,14 @@ export function declaredHandler(
 
 /** Returns the handlers that a finished machine was built with, if any. They are those of its newest version. */
 export function handlersOf(machine: object): Handlers | undefined {
-  return 'handlers' in machine && machine.handlers instanceof Handlers ? machine.handlers : undefined
+  if (!('handlers' in machine)) return undefined
+
+  const { handlers } = machine
+  if (handlers instanceof Handlers) return handlers
+
+  // A user's own machine may have a field with this name too.
+  const isOfOtherRelease = typeof handlers === 'object' && handlers !== null && 'runsOnLeader' in handlers
+  if (isOfOtherRelease)
+    throw new TypeError('machine: it was built by another release of synod: install one release, and use it for both')
+  return undefined
 }

@@ -1,3 +1,4 @@
+import { recognizeInAllCopies } from '../../core/index.ts'
 import type { Handlers } from '../declared/handlers.ts'
 import { standaloneRules } from '../log/levels.ts'
 import type { Machine } from '../machine.ts'
@@ -15,6 +16,10 @@ export const plainKind = 'plain'
 
 /** The versions of a machine whose state is an immutable value, oldest first. */
 export class PlainMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
+  static {
+    recognizeInAllCopies(this, 'PlainMachine')
+  }
+
   readonly definitions: readonly Definition[]
   readonly versions: readonly number[]
   /** The named commands and queries of the newest version, if it declares those instead of `apply`. */

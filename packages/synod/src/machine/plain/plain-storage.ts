@@ -4,7 +4,14 @@
  *
  * @module
  */
-import { Malformed, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../../core/index.ts'
+import {
+  Malformed,
+  present,
+  recognizeInAllCopies,
+  type Checksum,
+  type SnapshotSink,
+  type SnapshotSource,
+} from '../../core/index.ts'
 import { contentOf } from '../digests/content.ts'
 import { DigestWork } from '../digests/digest-work.ts'
 import { freeze } from '../freeze.ts'
@@ -45,6 +52,10 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
  *   sealed, and the only check is that the new state can be stored.
  */
 export class PlainStorage implements Storage<unknown, unknown, unknown, unknown> {
+  static {
+    recognizeInAllCopies(this, 'PlainStorage')
+  }
+
   state: unknown
   /** The state after the tentative change. */
   next: unknown

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { isPlainObject } from '../../core/index.ts'
+import { isPlainObject, recognizeInAllCopies } from '../../core/index.ts'
 
 /**
  * Thrown if JSON would lose or change a part of a value. The message gives the path to that part.
@@ -13,6 +13,10 @@ import { isPlainObject } from '../../core/index.ts'
  * use the same texts.
  */
 export class NotPlain extends TypeError {
+  static {
+    recognizeInAllCopies(this, 'NotPlain')
+  }
+
   override readonly name = 'NotPlain'
 }
 

@@ -22,6 +22,7 @@ import {
   isError,
   Malformed,
   Reader,
+  recognizeInAllCopies,
   Writer,
   type Checksum,
   type Disk,
@@ -104,6 +105,10 @@ const fileBytesMax = 1024 * 1024
 
 /** A metadata file is unusable. The message names the file and says what to do. */
 export class DirectoryUnusable extends Error {
+  static {
+    recognizeInAllCopies(this, 'DirectoryUnusable')
+  }
+
   override readonly name = 'DirectoryUnusable'
 }
 

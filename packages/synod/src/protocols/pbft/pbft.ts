@@ -3,6 +3,7 @@ import {
   byzantineFaults,
   crc32,
   encodeUtf8,
+  withSwitches,
   type ByzantineEngine,
   type ChangeRefused,
   type Command,
@@ -78,7 +79,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   constructor(env: PbftEnvironment, options: PbftOptions) {
     checkOptions(options)
     this.env = env
-    this.options = options
+    this.options = withSwitches(options, ['fastFailover', 'blamesUnforwarded'])
   }
 
   /** f + 1: the number of replicas that must agree on something for an honest one to be among them. */

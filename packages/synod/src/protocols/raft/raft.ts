@@ -1,7 +1,8 @@
 import {
   assert,
-  present,
   crashFaults,
+  present,
+  withSwitches,
   type ChangeRefused,
   type Command,
   type EngineStatus,
@@ -81,7 +82,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   constructor(env: RaftEnvironment, options: RaftOptions) {
     checkOptions(options)
     this.env = env
-    this.options = options
+    this.options = withSwitches(options, ['preVote', 'checkQuorum'])
   }
 
   get undecidedMax(): number {

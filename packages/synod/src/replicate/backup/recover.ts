@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { present, type SnapshotSource } from '../../core/index.ts'
+import { present, readSwitch, type SnapshotSource } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
 import { lockDirectory, NodeDisk } from '../../runtime/index.ts'
 import { checkKind } from '../kind-marker.ts'
@@ -32,6 +32,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
   options: DirectoryBackupOptions<State, Command, Result, Piece, Effect>,
   file: string,
 ): Promise<DirectoryBackup> {
+  const skipDamaged = readSwitch('skipDamaged', options.skipDamaged)
   const member = await memberIn(options.data)
   const code = new MachineCode(options.machine)
   // Throw if the directory was written by another kind of machine.
@@ -43,7 +44,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
     // `writeBackup` first calls back with a scratch directory, and then writes the bytes of the source that it gets in
     // return. It returns nothing itself, so the callback passes the backup's description out through `result`.
     await writeBackup(file, async (scratch) => {
-      const rebuilt = await rebuildState(options, member, code, scratch)
+      const rebuilt = await rebuildState({ data: options.data, skipDamaged }, member, code, scratch)
       result = rebuilt.result
       return rebuilt.source
     })
@@ -63,7 +64,7 @@ interface RebuiltState {
 
 /** Copies the machine's files into `scratch`, and replays the stopped member's snapshot and log on those copies. */
 async function rebuildState(
-  { data, skipDamaged }: { readonly data: string; readonly skipDamaged?: boolean },
+  { data, skipDamaged }: { readonly data: string; readonly skipDamaged: boolean },
   member: StoppedMember,
   code: MachineCode,
   scratch: string,
@@ -77,11 +78,11 @@ async function rebuildState(
   let recovery: Recovery | undefined
   try {
     recovery = new Recovery(data, copy, disk, member, code)
-    const result = await recovery.rebuild(skipDamaged ?? false)
+    const result = await recovery.rebuild(skipDamaged)
 
     // Given a directory, the machine compacts its database there first. That is left out with `skipDamaged`, because
     // SQLite may be unable to compact a damaged database.
-    const compactIn = skipDamaged === true ? undefined : scratch
+    const compactIn = skipDamaged ? undefined : scratch
     const bytes = recovery.machine.backup(compactIn)
     // Pass the chunks through, but close the whole machine at the end. `isBorrowed` lets the source reuse its buffer.
     const source: SnapshotSource = {

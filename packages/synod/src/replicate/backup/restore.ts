@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, messageOf, present, sha256, type DiskError, type Halt } from '../../core/index.ts'
+import { encodeUtf8, messageOf, present, readSwitch, sha256, type DiskError, type Halt } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
@@ -27,7 +27,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
   const { urls } = checkOptions(options)
   const { node, data, engine = defaultEngine } = options
   checkDataPath(data)
-  if (options.join === true)
+  if (readSwitch('join', options.join))
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
   // Read the whole file once without using its chunks. This verifies the file, and computes its digest.

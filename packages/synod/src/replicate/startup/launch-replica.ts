@@ -2,7 +2,7 @@ import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { setImmediate as nextTick } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
-import { isError } from '../../core/index.ts'
+import { isError, readSwitch } from '../../core/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
 import type { DiskError, Halt } from '../../core/index.ts'
 import { MachineCode } from '../../machine/index.ts'
@@ -48,7 +48,8 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     electionTimeout,
     // Finds out which member of which cluster this is. `ports` gives access to its disk and the rest of the platform.
     identify: async (ports) => {
-      const { join = false, signing } = options
+      const { signing } = options
+      const join = readSwitch('join', options.join)
       return identify({ node, data, engine, join, urls, publicKeys: signing?.publicKeys, tls }, ports)
     },
     keys: ({ self }) => keys && keysOfMember(keys, node, self),

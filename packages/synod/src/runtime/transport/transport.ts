@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
+import { withSwitches } from '../../core/index.ts'
 import type { Channel, Links, Logger, NodeId } from '../../core/index.ts'
 import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
@@ -79,7 +80,11 @@ export class Transport implements Links {
   private closed = false
 
   constructor(options: TransportOptions) {
-    this.options = options
+    this.options = {
+      ...withSwitches(options, ['forgetsFormerPeers']),
+      listen: withSwitches(options.listen, ['secure']),
+      tls: options.tls && withSwitches(options.tls, ['identifiesByHost', 'acceptsOneUsage', 'trustsAnybody']),
+    }
     this.limits = { ...defaultLimits, ...options.limits }
     this.warnings = new ConnectionWarnings(options.log)
     this.tlsServers = new TlsServers(this.limits, this.warnings)

@@ -1,4 +1,4 @@
-import { messageOf } from '../../core/index.ts'
+import { messageOf, recognizeInAllCopies } from '../../core/index.ts'
 import type { Plan } from './plan.ts'
 
 // Writes and reads replay files, which the API calls artefacts. Each is one JSON object with the plan of a failed run.
@@ -26,6 +26,10 @@ export interface Artefact {
 
 /** Thrown by `readArtefact` if the text is not a replay file, or has an unsupported version. */
 export class ArtefactUnreadable extends Error {
+  static {
+    recognizeInAllCopies(this, 'ArtefactUnreadable')
+  }
+
   override readonly name = 'ArtefactUnreadable'
 }
 

@@ -3,6 +3,7 @@ import {
   choose,
   present,
   random,
+  readSwitch,
   sha256,
   simpleMembership,
   type NodeId,
@@ -129,7 +130,7 @@ export class SimulatedReplicas<
       clusterTime: () => this.wallClocks.majorityTime(),
     })
 
-    if (options.disturbances !== false)
+    if (readSwitch('disturbances', options.disturbances ?? true))
       this.disturbances = new Disturbances(this.world, {
         crash: (member, power) => this.endProcess(member, power),
         start: (member) => this.startProcess(member),

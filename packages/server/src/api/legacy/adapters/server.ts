@@ -5,7 +5,7 @@
 //    optional here, and get their defaults before the server starts.
 // 2. The field `seat` of a running server was renamed to `identity`. The result has both names.
 
-import type { Logger, WithLater } from 'synod/internal/core'
+import { withSwitches, type Logger, type WithLater } from 'synod/internal/core'
 import { authSettingsOf } from '../../../config/auth-settings.ts'
 import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
 import { memoryHere, storeHeapMax } from '../../../base/memory.ts'
@@ -66,8 +66,18 @@ export interface RunningServer extends WithLater<current.RunningServer, 'identit
  * data directory belongs to another member.
  */
 export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
-  const server = await current.startServer(withDefaults(given), log)
+  const server = await current.startServer(withBooleans(withDefaults(given)), log)
   return { ...server, seat: server.identity }
+}
+
+/** A configuration that was built by hand may have text such as 'false' for a boolean. */
+function withBooleans(config: FullConfig): FullConfig {
+  return {
+    ...withSwitches(config, ['hasDefaultPeerUrl', 'forceNewCluster', 'acceptRevertedMajority', 'strictAdd']),
+    auth: withSwitches(config.auth, ['usersByCertificate']),
+    auditLog: config.auditLog && withSwitches(config.auditLog, ['reads']),
+    corruptionChecks: withSwitches(config.corruptionChecks, ['atStartup']),
+  }
 }
 
 /**
