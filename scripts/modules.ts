@@ -33,6 +33,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'replicate',
     'simulator',
   ],
+  'replicate-campaign': ['core', 'machine', 'assembly', 'sqlite', 'simulator', 'testing'],
   lab: [
     'core',
     'chain',
@@ -88,7 +89,14 @@ export const deterministicModules: readonly string[] = [
 ]
 
 /** Modules that may use the modules and types of Node.js. The suites of `testing` must run on every platform. */
-export const platformModules: readonly string[] = ['platform', 'runtime', 'grpc', 'replicate', 'sqlite']
+export const platformModules: readonly string[] = [
+  'platform',
+  'runtime',
+  'grpc',
+  'replicate',
+  'sqlite',
+  'replicate-campaign',
+]
 
 /**
  * The same for the folders of the server, from the lowest layer to the highest. Tests may import any of them, and so

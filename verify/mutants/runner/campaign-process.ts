@@ -22,7 +22,7 @@ const job = JSON.parse(readFileSync(0, 'utf8')) as CampaignJob
 enableCompileCache('node_modules/.cache/campaigns')
 resolveSourceDirectly()
 const planted = job.mutations.map((mutation) => ({ module: mutation.module, isLoaded: mutate(mutation) }))
-const play = job.campaign === 'server' ? await loadServer() : await loadProtocol()
+const play = await loadCampaign()
 
 for (let seed = job.firstSeed; seed <= (job.lastSeed ?? Infinity); seed++) {
   const violation = await play(seed)
@@ -43,6 +43,21 @@ function isWanted({ check, message }: NonNullable<Violation>): boolean {
 }
 
 // The product is imported only here, because a mutation has no effect on a module that is already loaded.
+
+async function loadCampaign(): Promise<Play> {
+  if (job.campaign === 'server') return loadServer()
+  if (job.campaign === 'replicate') return loadReplicate()
+  return loadProtocol()
+}
+
+async function loadReplicate(): Promise<Play> {
+  const { planOf, runPlan } = await import('synod/internal/replicate-campaign')
+
+  return async (seed) => {
+    const { failure } = await runPlan(planOf(seed))
+    return failure && { check: failure.check, message: failure.details }
+  }
+}
 
 async function loadProtocol(): Promise<Play> {
   const { protocolNamed } = await import('../../../packages/server/src/study/simulate/protocols.ts')

@@ -17,6 +17,7 @@ export const engineCampaigns: readonly string[] = ['raft', 'multi-paxos', 'pbft'
 /** The campaigns of `synod simulate` that a mutant can name. Importing the list would load the code before its mutation. */
 export const campaigns: readonly string[] = [
   ...engineCampaigns,
+  'replicate',
   'paxos',
   'ben-or',
   'failure-detectors',

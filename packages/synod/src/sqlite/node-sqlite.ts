@@ -11,11 +11,16 @@ import type * as NodeSqlite from 'node:sqlite'
 import { isError, messageOf } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 
-/** Loads `node:sqlite` on first use, so that an old Node.js gets an explanation instead of a failed import. */
-export function nodeSqlite(): typeof NodeSqlite {
+/** Whether this Node.js can run `sqlite()`. */
+export function hasNodeSqlite(): boolean {
   const loaded = process.getBuiltinModule('node:sqlite') as typeof NodeSqlite | undefined
   // Early versions of the module lack `setAuthorizer`, which Synod needs.
-  if (loaded !== undefined && 'setAuthorizer' in loaded.DatabaseSync.prototype) return loaded
+  return loaded !== undefined && 'setAuthorizer' in loaded.DatabaseSync.prototype
+}
+
+/** Loads `node:sqlite` on first use, so that an old Node.js gets an explanation instead of a failed import. */
+export function nodeSqlite(): typeof NodeSqlite {
+  if (hasNodeSqlite()) return process.getBuiltinModule('node:sqlite')
   throw new Error(`sqlite() needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
 }
 

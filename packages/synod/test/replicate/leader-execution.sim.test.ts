@@ -1,39 +1,8 @@
 import { expect, test } from 'vitest'
 import { collections, table } from '../../src/api/index.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
-import { runLedgerCampaign, type Plan } from '../fixtures/replicate/ledger-campaign.ts'
 
-// Goal: with `execution: 'leader'`, commands are linearizable and take effect once, and nothing uncommitted is seen.
-// Method: callers on all members append to a ledger during faults, leader changes and deployments. Every response,
-// read, event and effect is then compared with the final ledger. For a longer search, set LEDGER_SEEDS to the number of
-// seeds for each setting. Two scripted scenarios follow this campaign.
-
-const seedsPerSetting = Number(process.env['LEDGER_SEEDS'] ?? 1)
-
-/** `changes` says what the deployments change: the commands' code, or the option `execution` itself. */
-const settings: readonly Omit<Plan, 'seed'>[] = [
-  { engine: 'raft', kind: 'collections', changes: 'code' },
-  { engine: 'multi-paxos', kind: 'collections', changes: 'code' },
-  { engine: 'raft', kind: 'sqlite', changes: 'code' },
-  { engine: 'multi-paxos', kind: 'sqlite', changes: 'code' },
-  { engine: 'raft', kind: 'collections', changes: 'option' },
-  { engine: 'multi-paxos', kind: 'sqlite', changes: 'option' },
-]
-
-/** Each run has a seed of its own, counting from 1. */
-const plans = settings.flatMap((setting, index) =>
-  Array.from({ length: seedsPerSetting }, (_, round) => ({ ...setting, seed: 1 + index + round * settings.length })),
-)
-
-test.each(plans)('$kind on $engine stay linearizable while the $changes changes: seed $seed', async (plan) => {
-  const situations = await runLedgerCampaign(plan)
-
-  // The campaign throws if a check fails. It must also have reached these situations, or it would prove little: a call
-  // that got its outcome, and calls that failed with each of these errors and codes.
-  const goals = ['outcome', 'rejected: aborted', 'rejected: invalid', 'unknown: aborted']
-  if (plan.changes === 'code') goals.push('a command ran twice')
-  expect(goals.filter((goal) => !situations.has(goal))).toEqual([])
-})
+// Scripted scenarios for `execution: 'leader'`. The random ones are in src/replicate-campaign.
 
 // When a command throws on every member, the members vote on its rejection, in case their code differs. A stored
 // rejection that an idempotency key repeats is the same under any code, and must need no vote. Otherwise members that

@@ -5,8 +5,9 @@ import { campaignFlags, runCampaign } from './campaign-command.ts'
 import { findProtocol } from './protocols.ts'
 import { replayFile } from './replay-command.ts'
 import { seedRangeOf } from './seed-range.ts'
-import { simulateServer } from './server.ts'
 import { seedMax, type SimulateOptions } from './settings.ts'
+import { simulateSystem } from './system-command.ts'
+import { isSystem } from './systems.ts'
 import { threadCountOf, type SimulateEnvironment } from './worker-threads.ts'
 
 // `synod simulate` tests a protocol in random runs. A seed determines the plan of one run: its nodes, faults and client
@@ -26,8 +27,8 @@ const defaultProtocol = 'raft'
 
 /**
  * Runs a campaign or replays a file, and returns the exit code. `target` is the command's argument: a built-in
- * protocol, the file of a user's protocol, or `server` for the whole Synod server. All runs happen in worker threads,
- * so that one that hangs can be stopped. Throws `UsageError`.
+ * protocol, the file of a user's protocol, or a whole system. All runs happen in worker threads, so
+ * that one that hangs can be stopped. Throws `UsageError`.
  */
 export async function simulate(
   target: string | undefined,
@@ -35,9 +36,9 @@ export async function simulate(
   environment: SimulateEnvironment = production,
 ): Promise<number> {
   const options = resolveSeedShare(rawOptions)
-  if (target === 'server') {
+  if (isSystem(target)) {
     const seedRange = seedRangeOf(target, options)
-    return simulateServer(options, seedRange, { ...environment, jobs: threadCountOf(options, seedRange) })
+    return simulateSystem(target, options, seedRange, { ...environment, jobs: threadCountOf(options, seedRange) })
   }
 
   const asksForCampaign = campaignFlags(options).length > 0

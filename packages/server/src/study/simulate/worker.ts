@@ -1,9 +1,11 @@
 import { workerData } from 'node:worker_threads'
 import { findProtocol } from './protocols.ts'
 import { serve } from './serve.ts'
+import { serveSystem } from './serve-system.ts'
+import { isSystem } from './systems.ts'
 import type { ThreadData } from './tasks.ts'
 
-// The program of each worker thread of `synod simulate`. It loads what it is to simulate, either the whole server or
+// The program of each worker thread of `synod simulate`. It loads what it is to simulate, either a whole system or
 // one protocol, and then serves the parent thread's tasks. `beats` is a counter that shows the parent that it is not
 // hung.
 //
@@ -11,8 +13,8 @@ import type { ThreadData } from './tasks.ts'
 // the thread, and the parent reports that.
 const data = workerData as ThreadData
 
-if (data.protocol === 'server') {
-  void import('./serve-server.ts').then(({ serveServer }) => serveServer(data.beats))
+if (isSystem(data.protocol)) {
+  void serveSystem(data.protocol, data.beats)
 } else {
   void findProtocol(data.protocol).then((protocol) => serve(protocol, data))
 }

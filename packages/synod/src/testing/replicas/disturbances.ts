@@ -6,6 +6,8 @@ export interface Processes {
   /** Kills the process. If `power` is true, its machine also loses unsynced writes. */
   crash(member: NodeId, power: boolean): void
   start(member: NodeId): void
+  /** Is told of each fault before it is injected. */
+  readonly disturbed?: ((member: NodeId, fault: string) => void) | undefined
 }
 
 /** The fault of a lossy link: 30% of the messages are lost, 20% arrive twice, and any may overtake others. */
@@ -77,6 +79,8 @@ export class Disturbances<Simulated extends SimulatedNode> {
   private disturb(member: NodeId): () => void {
     const { world, processes, stream } = this
     const kind = pick(stream, kinds)
+    processes.disturbed?.(member, kind)
+
     switch (kind) {
       case 'powerCut':
       case 'crash':

@@ -28,4 +28,9 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly holding?: ReadonlySet<string>
   /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
+  /** @internal Is told of each random fault, and of each warning or error that a replica logs. */
+  readonly observer?: {
+    readonly disturbed: (member: string, fault: string) => void
+    readonly warned: (member: string, message: string) => void
+  }
 }

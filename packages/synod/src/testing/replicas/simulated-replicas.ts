@@ -6,6 +6,7 @@ import {
   readSwitch,
   sha256,
   simpleMembership,
+  type Logger,
   type NodeId,
   type Ports,
   type RandomState,
@@ -134,6 +135,7 @@ export class SimulatedReplicas<
       this.disturbances = new Disturbances(this.world, {
         crash: (member, power) => this.endProcess(member, power),
         start: (member) => this.startProcess(member),
+        disturbed: options.observer?.disturbed,
       })
     for (const node of this.members) this.start(node)
   }
@@ -169,12 +171,7 @@ export class SimulatedReplicas<
       limits: this.options.limits,
       effectTimeout,
       keyRetention,
-      log: {
-        debug: ignore,
-        info: ignore,
-        warn: ignore,
-        error: (message, fields) => this.noticeFailedMigration(message, fields),
-      },
+      log: this.loggerOf(self),
       timeout: 30_000,
     })
 
@@ -201,6 +198,15 @@ export class SimulatedReplicas<
       this.world.spendApplyTime(self)
     }
     return strictMachine(machine, reportFault, spendTime)
+  }
+
+  private loggerOf(self: NodeId): Logger {
+    const warn = (message: string): void => this.options.observer?.warned(self, message)
+    const error = (message: string, fields?: object): void => {
+      warn(message)
+      this.noticeFailedMigration(message, fields)
+    }
+    return { debug: ignore, info: ignore, warn, error }
   }
 
   /** Receives the errors that replicas log. Only a failed migration matters, and no other has a `version` field. */
@@ -279,6 +285,11 @@ export class SimulatedReplicas<
   private checkMember(member: NodeId): void {
     if (!this.members.includes(member))
       throw new TypeError(`member ${member} does not exist: the members are ${this.members.join(', ')}`)
+  }
+
+  /** @internal The time that has been simulated, in milliseconds. Idle time that was skipped does not count. */
+  get now(): number {
+    return this.world.now
   }
 
   /** Returns a random integer below `alternatives`, determined by the seed. */

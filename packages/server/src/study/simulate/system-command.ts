@@ -6,14 +6,14 @@ import { exitCodes, UsageError } from '../../base/exit.ts'
 import { campaign } from './campaign.ts'
 import type { SeedRange, Finding, Tally } from './campaign.ts'
 import { CheckCounts } from './reports/check-counts.ts'
-import type { ServerRun, ServerTask } from './serve-server.ts'
 import type { SimulateOptions } from './settings.ts'
+import type { System, SystemRun, SystemTask } from './systems.ts'
 import { TaskThread } from '../../simulation/task-thread.ts'
 
 const hourMs = 3_600_000
 
 /** The sums over a _campaign_, which runs many seeds on several threads. `add` is called for each finished run. */
-class Totals implements Tally<ServerRun> {
+class Totals implements Tally<SystemRun> {
   seeds = 0
   hours = 0
   faults = 0
@@ -24,7 +24,7 @@ class Totals implements Tally<ServerRun> {
   /** The last run's timeline. There is one only if a single seed was asked for. */
   timeline: string | undefined
 
-  add(_seed: number, run: ServerRun): void {
+  add(_seed: number, run: SystemRun): void {
     this.seeds++
     this.hours += run.duration / hourMs
     this.faults += run.faults
@@ -48,17 +48,18 @@ interface ThreadOptions {
 }
 
 /**
- * `synod simulate server`: runs the code of the real server and its clients in a simulated world, once for each seed in
- * the range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
+ * `synod simulate server` and `replicate`: runs a system's real code in a simulated world, once for each seed in the
+ * range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
  */
-export async function simulateServer(
+export async function simulateSystem(
+  system: System,
   options: SimulateOptions,
   seedRange: SeedRange,
   { jobs, program, hangsAfter }: ThreadOptions,
 ): Promise<number> {
   const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
   if (unsupported !== undefined)
-    throw new UsageError(`--${unsupported} cannot be used with server. Replay a run with --seed`)
+    throw new UsageError(`--${unsupported} cannot be used with ${system}. Replay a run with --seed`)
 
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
@@ -68,7 +69,7 @@ export async function simulateServer(
 
   const threads = Array.from(
     { length: jobs },
-    () => new TaskThread<ServerTask, ServerRun>(program, { protocol: 'server' }, hangsAfter),
+    () => new TaskThread<SystemTask, SystemRun>(program, { protocol: system }, hangsAfter),
   )
   const stopThreads = async (): Promise<unknown> => Promise.all(threads.map(async (thread) => thread.stop()))
   // Ctrl-C stops the threads, which ends the campaign.
@@ -78,7 +79,7 @@ export async function simulateServer(
   }))
 
   // `campaign` hands each seed to an idle runner, until all have run or one fails. It returns the lowest failing seed.
-  let finding: Finding<ServerRun> | undefined
+  let finding: Finding<SystemRun> | undefined
   try {
     finding = await campaign(runners, seedRange, totals, showsTimeline)
   } finally {
@@ -87,12 +88,18 @@ export async function simulateServer(
     interruption.release()
   }
 
-  report(options, seedRange, totals, finding)
+  report(system, options, seedRange, totals, finding)
   if (finding !== undefined) return exitCodes.failed
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
 }
 
-function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, finding?: Finding<ServerRun>): void {
+function report(
+  system: System,
+  options: SimulateOptions,
+  { first }: SeedRange,
+  totals: Totals,
+  finding?: Finding<SystemRun>,
+): void {
   const { seeds, hours, faults, timeline } = totals
   const checks = [...totals.checks].toSorted(([a], [b]) => (a < b ? -1 : 1))
   // A finding has either the `result` of a run with a violation, or, in `death`, the reason why its thread crashed.
@@ -103,12 +110,12 @@ function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, 
 
   if (options.json === true) {
     const sums = { seeds, hours, faults, checks: Object.fromEntries(checks), ...totals.inForce.json() }
-    printJson({ protocol: 'server', first, ...sums, violation: violation ?? null })
+    printJson({ protocol: system, first, ...sums, violation: violation ?? null })
     return
   }
 
   if (timeline !== undefined) printLine(`${timeline}\n`)
-  printLine(`server: ${totals.text}`)
+  printLine(`${system}: ${totals.text}`)
   for (const [what, count] of checks) printLine(`${grouped(count).padStart(12)}  ${what}`)
   for (const line of totals.inForce.lines()) printLine(line)
 

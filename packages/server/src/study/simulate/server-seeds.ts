@@ -1,0 +1,38 @@
+import { invocation } from '../../base/shell.ts'
+import { guarantees, type Guarantee } from '../../simulation/campaign/guarantees.ts'
+import { planOf } from '../../simulation/campaign/plan.ts'
+import { campaignSetup } from '../../simulation/campaign/scenario.ts'
+import { failureText, shrinkFailure } from '../../simulation/failure.ts'
+import { intercept } from '../../simulation/node/interception.ts'
+import { runSeed } from '../../simulation/run.ts'
+import { timelineText } from '../../simulation/timeline/text.ts'
+import type { SimulateSeed, SystemRun, SystemTask } from './systems.ts'
+
+/** Prepares this thread for the seeds of `synod simulate server`. It calls `beat` every second, unless it hangs. */
+export function prepareServerSeeds(beat: () => void): SimulateSeed {
+  setInterval(beat, 1000)
+
+  // From here on, a simulated process gets simulated timers, clocks, random numbers and sockets.
+  intercept()
+  return simulateSeed
+}
+
+async function simulateSeed({ seed, withTimeline }: SystemTask): Promise<SystemRun> {
+  // The run fills in these two collections as it makes its checks.
+  const checks = new Map<string, number>()
+  const inForce = new Set<Guarantee>()
+  const run = await runSeed(campaignSetup(planOf(seed), checks, inForce), seed)
+
+  // Shrinking repeats a failed seed with fewer and fewer faults. Those runs must not add to the counts in `checks`, so
+  // they count in a new map, which is thrown away.
+  const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
+
+  return {
+    duration: run.duration,
+    faults: run.faults,
+    checks,
+    inForce: new Map(guarantees.map((name) => [name, inForce.has(name)])),
+    timeline: withTimeline && failure === undefined ? timelineText(run) : undefined,
+    violation: failure && failureText(failure, `${invocation()} simulate server --seed ${seed}`),
+  }
+}

@@ -1,0 +1,33 @@
+// Besides protocols, `synod simulate` runs two whole _systems_: the server with its clients, and `replicate()`. Each has
+// a scenario of its own, and neither uses plans or replay files.
+
+const systems = ['server', 'replicate'] as const
+
+export type System = (typeof systems)[number]
+
+export function isSystem(name: string | undefined): name is System {
+  return systems.some((system) => system === name)
+}
+
+export interface SystemTask {
+  readonly seed: number
+  readonly withTimeline: boolean
+}
+
+/** The outcome of one seed. */
+export interface SystemRun {
+  /** The simulated time in milliseconds. */
+  readonly duration: number
+  readonly faults: number
+  /** How often each check was made, or each coverage goal reached. */
+  readonly checks: ReadonlyMap<string, number>
+  /** Each guarantee, with whether it was in force: whether its precondition held, so that it could have failed. */
+  readonly inForce: ReadonlyMap<string, boolean>
+  /** Only if the task asked for it. */
+  readonly timeline: string | undefined
+  /** The report on a failed seed. */
+  readonly violation: string | undefined
+}
+
+/** Runs one seed of a system, in a worker thread. */
+export type SimulateSeed = (task: SystemTask) => Promise<SystemRun>

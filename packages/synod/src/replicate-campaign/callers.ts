@@ -1,0 +1,69 @@
+import { Rejected, Unknown } from '../core/index.ts'
+import { purposefulFailure, type CommandName, type Entry } from './ledger-commands.ts'
+import type { Request, Response } from './ledger-history.ts'
+import { pause, type Trial } from './trial.ts'
+
+const commandMix: readonly CommandName[] = ['append', 'append', 'append', 'plan', 'extra', 'look', 'fail']
+
+/** Calls one random command after another on this member, until `signal` is aborted. */
+export async function keepCalling(trial: Trial, member: string, signal: AbortSignal): Promise<void> {
+  const { replicas, history } = trial
+
+  while (!signal.aborted) {
+    await pause(trial, 150)
+    const request = history.begin(commandMix[replicas.choose(commandMix.length)] ?? 'append')
+
+    if (replicas.choose(4) > 0) await callImpatiently(trial, member, request, {})
+    else await callTwice(trial, member, request)
+  }
+}
+
+/** The calls share a key, or are one call of a client. */
+async function callTwice(trial: Trial, member: string, request: Request): Promise<void> {
+  const { replicas } = trial
+  const other = replicas.members[replicas.choose(replicas.members.length)] ?? member
+  const client = { id: request.id.replace(' ', '-'), sequence: 1, lowest: 1, since: 0 }
+  const options = replicas.choose(3) === 0 ? { client } : { key: request.id }
+
+  const second = pause(trial, 40).then(async () => callImpatiently(trial, other, request, options))
+  await Promise.all([callImpatiently(trial, member, request, options), second])
+}
+
+/** Aborts some calls. A call of `extra` would otherwise wait for as long as the leader lacks that command. */
+async function callImpatiently(trial: Trial, member: string, request: Request, options: object): Promise<void> {
+  const abort = new AbortController()
+  if (request.name === 'extra' || trial.replicas.choose(4) === 0) void pause(trial, 400).then(() => abort.abort())
+
+  await call(trial, member, request, { ...options, signal: abort.signal })
+}
+
+export async function expectSuccess(trial: Trial, member: string): Promise<void> {
+  const response = await call(trial, member, trial.history.begin('append'), {})
+
+  const details = (): string => `a call on ${member} gets ${JSON.stringify(response)}`
+  trial.checks.demand('calls succeed after the faults', response.type === 'outcome', details)
+}
+
+/** Makes one call, and records its response. */
+async function call(trial: Trial, member: string, request: Request, options: object): Promise<Response> {
+  const { calls } = trial.replicas.replica(member)
+
+  const response = await responseTo(calls.command(request.name, { id: request.id }, options, 'member'))
+  trial.history.responded(request, response)
+  return response
+}
+
+async function responseTo(result: Promise<unknown>): Promise<Response> {
+  try {
+    return { type: 'outcome', entry: (await result) as Entry }
+  } catch (error) {
+    if (error instanceof Unknown) return { type: 'unknown', code: error.detail.code }
+    if (!(error instanceof Rejected)) throw error
+
+    const { detail } = error
+    if (detail.code !== 'thrown') return { type: 'rejected', code: detail.code }
+
+    if (error.message !== purposefulFailure) throw error
+    return { type: 'outcome', entry: detail.data as Entry }
+  }
+}

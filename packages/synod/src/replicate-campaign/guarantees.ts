@@ -1,0 +1,42 @@
+/**
+ * The guarantees that the campaign checks. A failed run names one of them. A guarantee is _in force_ in a run that has
+ * reached a situation in which a bug could have broken it.
+ */
+export const guarantees = [
+  'a command is applied to the state on which it ran',
+  'a command is applied at most once',
+  'only committed entries are seen',
+  'a rejected command leaves no trace',
+  'a call gets the outcome of its command',
+  'calls and reads see everything that was seen before',
+  'a timer fires if its command was applied',
+  'each effect is performed',
+  'a subscriber gets each event once',
+  'calls succeed after the faults',
+  'all members keep running, with the same state',
+] as const
+
+export type Guarantee = (typeof guarantees)[number]
+
+/** Situations that some runs should reach. The report counts each, so that a campaign that has lost one shows a zero. */
+export const coverageGoals = [
+  'calls with an outcome',
+  'calls that were rejected',
+  'calls with an unknown outcome',
+  'commands that ran again',
+  'deployments',
+  'reads',
+] as const
+
+export type CoverageGoal = (typeof coverageGoals)[number]
+
+/** Ends a run that has broken a guarantee. */
+export class Violation extends Error {
+  override readonly name = 'Violation'
+  readonly guarantee: Guarantee
+
+  constructor(guarantee: Guarantee, details: string) {
+    super(details)
+    this.guarantee = guarantee
+  }
+}

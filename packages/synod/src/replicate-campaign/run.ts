@@ -1,0 +1,81 @@
+import { isError } from '../core/index.ts'
+import { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
+import { Builds } from './builds.ts'
+import { Checks } from './checks.ts'
+import { Violation } from './guarantees.ts'
+import type { Entry } from './ledger-commands.ts'
+import { LedgerHistory } from './ledger-history.ts'
+import { ledgerStorages } from './ledger-machines.ts'
+import type { Plan } from './plan.ts'
+import { playScenario } from './scenario.ts'
+import type { Replicas } from './trial.ts'
+
+/** The result of one seed. */
+export interface Run {
+  /** The simulated time in milliseconds. */
+  readonly duration: number
+  readonly faults: number
+  readonly checks: Checks
+  /** The faults, the deployments and the members' warnings, one on each line. */
+  readonly timeline: readonly string[]
+  /** Undefined if the run has passed. */
+  readonly failure: Failure | undefined
+}
+
+export interface Failure {
+  /** The guarantee that was broken, or else the message of an unexpected error. */
+  readonly check: string
+  readonly details: string
+}
+
+/** Runs a plan. It never yields to the event loop, so it calls `beat` now and then, to show that it does not hang. */
+export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
+  const checks = new Checks()
+  const history = new LedgerHistory(checks)
+  const builds = new Builds(plan, checks)
+  const timeline: string[] = []
+  let faults = 0
+
+  const note = (member: string, what: string): void => {
+    const seconds = (replicas.now / 1000).toFixed(3)
+    timeline.push(`${seconds.padStart(8)} s  ${member}  ${what}`)
+    beat?.()
+  }
+  const noteFault = (member: string, what: string): void => {
+    faults++
+    note(member, what)
+  }
+
+  const replicas: Replicas = new SimulatedReplicas(
+    {
+      machine: builds.next(0),
+      engine: plan.engine,
+      perform: (effect: Entry, { id }) => history.performed(id, effect),
+      observer: { disturbed: noteFault, warned: note },
+    },
+    plan.seed,
+  )
+  const trial = { plan, replicas, storage: ledgerStorages[plan.storage], builds, history, checks, noteFault }
+
+  let failure: Failure | undefined
+  try {
+    await replicas.play(async () => playScenario(trial))
+  } catch (error) {
+    failure = failureOf(error, replicas)
+  }
+  return { duration: replicas.now, faults, checks, timeline, failure }
+}
+
+function failureOf(error: unknown, { fault }: Replicas): Failure {
+  // The simulator itself notices a member that stops, and a storage that fails to undo or to repeat a command.
+  if (fault !== undefined)
+    return failureOfViolation(new Violation('all members keep running, with the same state', fault))
+  if (error instanceof Violation) return failureOfViolation(error)
+
+  if (!isError(error)) throw error
+  return { check: error.message, details: error.stack ?? '' }
+}
+
+function failureOfViolation({ guarantee, message }: Violation): Failure {
+  return { check: guarantee, details: message }
+}

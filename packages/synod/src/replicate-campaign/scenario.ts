@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from 'node:util'
+import { expectSuccess, keepCalling } from './callers.ts'
+import type { Entry } from './ledger-commands.ts'
+import { firstPosition, keepReading, subscribe } from './observers.ts'
+import { operate } from './operator.ts'
+import type { Trial } from './trial.ts'
+
+const callersPerMember = 3
+/** How long the cluster may take to finish its timers, events and effects once the faults have ended. */
+const settlingMs = 20_000
+
+/**
+ * Callers on all members append to a ledger, while an operator deploys new builds and moves the leader. The simulator
+ * adds its own crashes, pauses and network faults. Everything that anybody has seen is then compared with the ledger.
+ */
+export async function playScenario(trial: Trial): Promise<void> {
+  const { replicas, builds } = trial
+  for (const member of replicas.members) replicas.deploy(member, builds.next(0))
+  const position = await firstPosition(trial)
+
+  const subscription = new AbortController()
+  const runUnderLoad = async (): Promise<void> => {
+    await loadWithFaults(trial)
+    await checkAfterFaults(trial)
+    subscription.abort()
+  }
+  await Promise.all([subscribe(trial, position, subscription.signal), runUnderLoad()])
+}
+
+async function loadWithFaults(trial: Trial): Promise<void> {
+  const { replicas } = trial
+  const load = new AbortController()
+
+  const operateAndHeal = async (): Promise<void> => {
+    await operate(trial)
+    load.abort()
+    await replicas.heal()
+  }
+  const callers = replicas.members.flatMap((member) =>
+    Array.from({ length: callersPerMember }, async () => keepCalling(trial, member, load.signal)),
+  )
+  await Promise.all([operateAndHeal(), keepReading(trial, load.signal), ...callers])
+}
+
+async function checkAfterFaults(trial: Trial): Promise<void> {
+  const { replicas, builds, history, storage, checks } = trial
+
+  builds.refusesSomeInputs = false
+  for (const member of replicas.members) await expectSuccess(trial, member)
+
+  const ledger = await settledLedger(trial)
+  history.check(ledger)
+
+  for (const member of replicas.members) {
+    const own = await replicas.replica(member).read(storage.entriesOf)
+    const isSame = isDeepStrictEqual(own, ledger)
+    checks.demand('all members keep running, with the same state', isSame, () => `${member} has another ledger`)
+  }
+}
+
+/** Returns the ledger once it has stopped growing, and its events and effects have arrived. */
+async function settledLedger(trial: Trial): Promise<Entry[]> {
+  const { replicas, history, storage } = trial
+  let ledger: Entry[] = []
+
+  for (let waited = 0; waited < settlingMs; waited += 1000) {
+    await retryFailedTimers(trial)
+    await replicas.sleep(1000)
+
+    const lengthBefore = ledger.length
+    ledger = await replicas.replica().read(storage.entriesOf)
+    const hasEffects = replicas.replica().metrics().waitingEffects > 0
+    if (ledger.length === lengthBefore && history.events.length >= ledger.length && !hasEffects) break
+  }
+  return ledger
+}
+
+/** A timer may fail only because three leaders in a row were lost with it. */
+async function retryFailedTimers({ replicas, checks }: Trial): Promise<void> {
+  const failed = await replicas.replica().failedTimers()
+  if (failed.length === 0) return
+
+  for (const timer of failed) {
+    const text = JSON.stringify(timer)
+    checks.demand('a timer fires if its command was applied', text.includes('leaders were lost'), () => text)
+  }
+  await replicas.replica().retryTimers(failed.map(({ name }) => name))
+}

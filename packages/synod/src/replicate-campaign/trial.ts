@@ -1,0 +1,33 @@
+import { Rejected, Unknown } from '../core/index.ts'
+import type { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
+import type { Builds } from './builds.ts'
+import type { Checks } from './checks.ts'
+import type { Entry } from './ledger-commands.ts'
+import type { LedgerHistory } from './ledger-history.ts'
+import type { LedgerStorage } from './ledger-machines.ts'
+import type { Plan } from './plan.ts'
+
+export type Replicas = SimulatedReplicas<unknown, unknown, unknown, unknown, Entry>
+
+/** One seed's run. Its operator, callers and observers share this object. */
+export interface Trial {
+  readonly plan: Plan
+  readonly replicas: Replicas
+  readonly storage: LedgerStorage
+  readonly builds: Builds
+  readonly history: LedgerHistory
+  readonly checks: Checks
+  /** Adds a line to the timeline, and counts it as a fault. */
+  readonly noteFault: (member: string, what: string) => void
+}
+
+/** Waits for a random time. */
+export async function pause({ replicas }: Trial, millisecondsMax: number): Promise<void> {
+  await replicas.sleep(1 + replicas.choose(millisecondsMax))
+}
+
+/** For `catch`, where a fault may make a call fail. Rethrows all errors but `Rejected` and `Unknown`. */
+export function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof Rejected || error instanceof Unknown)) throw error
+  return undefined
+}
