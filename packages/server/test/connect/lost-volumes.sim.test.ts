@@ -81,11 +81,26 @@ test('a running client survives a restart, but is denied by a new cluster', asyn
     cluster.redeploy({ data: 'first' })
     expect(await running.queries.count()).toBe(1)
 
-    // This query reaches a member before that is ready.
     cluster.redeploy({ data: 'second' })
     await expect(running.queries.count()).rejects.toMatchObject(refusal)
     await expect(running.commands.place('milk')).rejects.toMatchObject(refusal)
     expect(await connectToShop().queries.count()).toBe(0)
+  })
+})
+
+test('a query that waits while the new cluster forms gets no result from it', async () => {
+  await withShop({ data: 'first' }, async (cluster, world) => {
+    const running = connectToShop()
+    await running.commands.place('tea')
+
+    // A new cluster needs all of its members. Meanwhile the query reaches one, which cannot know its lineage yet.
+    const reconnect = world.inject('partition', 'c')
+    cluster.redeploy({ data: 'second' })
+    const waiting = running.queries.count().catch((error: unknown) => error)
+    await sleep(5000)
+    reconnect()
+
+    expect(await waiting).toMatchObject(refusal)
   })
 })
 
