@@ -7,7 +7,7 @@ import { statementErrorOf, type Disk } from './error-causes.ts'
 import { checkForeignKeys, MigrationForeignKeys } from './statements/foreign-keys.ts'
 import { replaceDateFunctions, replaceRandomFunctions, type Inputs } from './statements/functions.ts'
 import { MigrationChecksum } from './checksums/migration-checksum.ts'
-import { failureOf, isCorruption, nodeSqlite } from './node-sqlite.ts'
+import { failureOf, isCorruption, isStackOverflow, nodeSqlite } from './node-sqlite.ts'
 import type { Boundary } from './recording.ts'
 import { RedoLog, type RedoMark } from './redo-log.ts'
 import { RepeatableStep } from './repeatable-step.ts'
@@ -204,6 +204,8 @@ export class Connection {
     try {
       return work()
     } catch (error) {
+      // The database is intact after an overflow. Stopping would let one recursive command stop every member.
+      if (isStackOverflow(error)) throw error
       throw this.failStorage(error)
     }
   }
@@ -598,6 +600,7 @@ export class Connection {
       const statementError = statementErrorOf(error, role, this.db, this.disk)
       if (statementError !== undefined) return statementError
     } catch (failure) {
+      if (isStackOverflow(failure)) throw failure
       throw this.failStorage(failure)
     }
     throw this.failStorage(error)

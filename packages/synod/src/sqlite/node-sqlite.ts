@@ -77,6 +77,11 @@ export function isCorruption(error: unknown): boolean {
   return isLocalError(error) && damageCodes.has(primaryCodeOf(error))
 }
 
+/** A stack overflow is caused by the depth of the user's code, wherever it is thrown. */
+export function isStackOverflow(error: unknown): boolean {
+  return isError(error) && error.message === 'Maximum call stack size exceeded'
+}
+
 /** Converts any error to a failure of the storage. */
 export function failureOf(error: unknown): StorageFailure {
   if (error instanceof StorageFailure) return error

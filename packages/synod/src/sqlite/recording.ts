@@ -18,6 +18,7 @@
 import { isPlainObject } from '../core/index.ts'
 import { decodeValue, encodeValue, forEachWrite, type Writes } from '../machine/index.ts'
 import type { Database, SqlParameters } from './database.ts'
+import { isStackOverflow } from './node-sqlite.ts'
 import { isSqlValue } from './statements/parameters.ts'
 import type { Bound, Method } from './statements/prepare.ts'
 import type { Inputs } from './statements/functions.ts'
@@ -66,13 +67,20 @@ export class CountedInputs implements Inputs {
   }
 
   readonly random = (): number => {
+    // Count the number only once it is drawn, because the call may overflow the stack.
+    const number = this.source()
     this.drawn++
-    return this.source()
+    return number
   }
 }
 
 /** Records the statements of one command on the leader. */
 export class Recording {
+  /**
+   * The number of statements that are running, or that a stack overflow has interrupted. Such a statement may have run
+   * without being recorded, or have failed where a replay would succeed. Its command must therefore be rejected.
+   */
+  unfinishedStatements = 0
   private readonly writes: Writes
   private readonly inputs: CountedInputs
   /** The index of each distinct SQL text that the command has used so far. */
@@ -89,6 +97,23 @@ export class Recording {
 
   /** Calls `run`, which runs the statement. Records it, unless it cannot have written anything. */
   statement<Result>(sql: string, bound: Bound, run: () => Result): Result {
+    this.unfinishedStatements++
+    try {
+      const result = this.runAndRecord(sql, bound, run)
+      this.unfinishedStatements--
+      return result
+    } catch (error) {
+      if (!isStackOverflow(error)) this.unfinishedStatements--
+      throw error
+    }
+  }
+
+  /** Throws if the command has exceeded the size of a log entry, even if it has caught that error. */
+  checkSize(): void {
+    this.writes.checkSpaceFor(0)
+  }
+
+  private runAndRecord<Result>(sql: string, bound: Bound, run: () => Result): Result {
     const parameters = mayWrite(sql) ? encodableParameters(bound.parameters) : undefined
     if (parameters === undefined) return run()
 

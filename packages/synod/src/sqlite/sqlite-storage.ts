@@ -104,6 +104,8 @@ export class SqliteStorage<Command, Result, Effect>
   private refusal: string | undefined
   /** The Drizzle writes that the running command has built but not used yet. */
   private readonly unusedWrites = new Map<object, string>()
+  /** The running command's nested transactions that are open, or whose beginning or end has thrown. */
+  private unfinishedTransactions = 0
   /** The time of the last command. A read in a simulation has no other clock. */
   private lastTime = 0
   private isClosed = false
@@ -231,10 +233,24 @@ export class SqliteStorage<Command, Result, Effect>
     if (this.refusal !== undefined) throw new Error(this.refusal)
   }
 
+  /** Throws if the command has caught a stack overflow that may have left a step half done. */
+  private checkNotInterrupted(): void {
+    const unfinishedStatements = this.recording?.unfinishedStatements ?? 0
+    if (unfinishedStatements === 0 && this.unfinishedTransactions === 0) return
+
+    // The size limit can interrupt a nested transaction too, and has a better message.
+    this.recording?.checkSize()
+    throw new RangeError(
+      'the stack overflowed inside a statement or a nested transaction, so the command cannot continue: limit the ' +
+        'depth of its recursion',
+    )
+  }
+
   /** Implements `Database.transaction`: a part of a command that is undone by itself if `work` throws. */
   private transaction<Value>(work: () => Value): Value {
     // This throws if the command has already returned.
     this.runningInputs()
+    this.unfinishedTransactions++
     this.crossBoundary('begin')
 
     let end: Boundary = 'undo'
@@ -245,6 +261,7 @@ export class SqliteStorage<Command, Result, Effect>
       return result
     } finally {
       this.crossBoundary(end)
+      this.unfinishedTransactions--
     }
   }
 
@@ -324,6 +341,7 @@ export class SqliteStorage<Command, Result, Effect>
       const result = apply(this.writer, command, context as CommandContext<unknown>)
       checkSynchronous(result, 'apply')
       this.checkNotRefused()
+      this.checkNotInterrupted()
       checkWritesUsed(this.unusedWrites)
       if (result !== undefined) checkValue(result, 'result')
       return result as Result
@@ -342,6 +360,7 @@ export class SqliteStorage<Command, Result, Effect>
     } finally {
       this.inputs = undefined
       this.refusal = undefined
+      this.unfinishedTransactions = 0
       // A failure of the storage counts even if `work` has caught it.
       this.connection.check()
     }
