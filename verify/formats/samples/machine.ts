@@ -225,9 +225,12 @@ function writeTables(): Uint8Array {
 
 function readTables(bytes: Uint8Array): unknown {
   let found: unknown
-  const sink = new TablesSink((trees) => {
-    found = Object.fromEntries([...trees].map(([name, tree]) => [name, tree.pages().join('')]))
-  })
+  const sink = new TablesSink(
+    () => new Tree(),
+    (trees) => {
+      found = Object.fromEntries([...trees].map(([name, tree]) => [name, tree.pages().join('')]))
+    },
+  )
   sink.write(bytes)
   sink.finish()
   return found

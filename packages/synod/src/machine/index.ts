@@ -31,6 +31,7 @@ export type { MachineContext } from './machine-context.ts'
 export type { EntryFilter } from './replicated-machine.ts'
 export { deferringErrors } from './deferring-errors.ts'
 export { MachineSink, MachineSnapshot } from './snapshot.ts'
+export { snapshotCheck } from './snapshot-check.ts'
 export type { Guard, Place } from './guard.ts'
 export type { MachineObserver } from './observer.ts'
 

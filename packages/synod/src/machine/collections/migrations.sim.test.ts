@@ -85,3 +85,21 @@ test('a migration that throws leaves the previous version running', () => {
   // Version 2 still applies the commands, and returns nothing. Version 3 would return the name.
   expect(run(storage, 'c')).toBeUndefined()
 })
+
+test('a migration sees the previous tables unchanged while it writes', () => {
+  const seen: unknown[] = []
+  const machine = collections({ rows: table<number, number>() }, ({ rows }) => rows.set(1, 1), {
+    version: 2,
+    previous: collections({ rows: table<number, number>() }, ({ rows }) => rows.set(1, 1)),
+    migrate({ rows }, previous) {
+      rows.set(1, 2)
+      seen.push(previous.rows.get(1), rows.get(1))
+    },
+  })
+  const storage = openStorage(machine)
+  run(storage, undefined)
+
+  storage.migrate(2, context)
+
+  expect(seen).toEqual([1, 2])
+})

@@ -273,10 +273,13 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   /** Returns a sink that replaces the tables with those of a snapshot. */
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
-    const sink = new TablesSink((trees) => {
-      this.contents = this.contentsOf(definition, trees)
-      for (const [name, tree] of trees) if (!definition.names.includes(name)) this.keepUndeclared(name, tree)
-    })
+    const sink = new TablesSink(
+      () => new Tree(),
+      (trees) => {
+        this.contents = this.contentsOf(definition, trees)
+        for (const [name, tree] of trees) if (!definition.names.includes(name)) this.keepUndeclared(name, tree)
+      },
+    )
 
     // A member expects a sink to report a damaged snapshot only from `finish`.
     return deferringErrors(sink)

@@ -2,13 +2,19 @@ import { decodeUtf8, joinBytes, Malformed, type SnapshotSink } from '../../core/
 import { explainDamage } from '../pieces.ts'
 import { hasFields, parseStored } from '../stored-json.ts'
 import { compareKeys, parseKey, type TableKey } from './keys.ts'
-import { lineBreak, pageLengthMax, rowEnd } from './pages.ts'
-import { formatVersion, type TableSummary, type Trees } from './table-snapshot.ts'
-import { Tree } from './tree.ts'
+import { lineBreak, pageLengthMax, rowEnd, type Page } from './pages.ts'
+import { formatVersion, type TableSummary } from './table-snapshot.ts'
 
 // Reads a snapshot of `collections`. It is UTF-8 text: a JSON header line with the name, size and checksum of each
 // table, and then the rows of each table in key order. A _row_ is a line with the key, a tab and the value. A `Tree`
 // holds the rows of one table in _pages_, which are strings of a few rows each.
+
+/** What the sink needs of a `Tree`. A check of a snapshot passes one that keeps no rows. */
+export interface GrowingTree {
+  readonly size: number
+  readonly sum: number
+  append(page: Page, count: number): void
+}
 
 /**
  * Rebuilds the tables from the bytes of a `TablesSource`, in three phases. Any of them may throw `Malformed`.
@@ -18,21 +24,21 @@ import { Tree } from './tree.ts'
  *    handles only one block.
  * 3. `finish` passes the complete trees to `done`.
  */
-export class TablesSink implements SnapshotSink {
-  private readonly done: (trees: Trees) => void
+export class TablesSink<Tree extends GrowingTree> implements SnapshotSink {
+  private readonly createTree: () => Tree
+  private readonly done: (trees: ReadonlyMap<string, Tree>) => void
   private readonly trees = new Map<string, Tree>()
   /** The header's tables that still lack rows. The first is being filled. Undefined until the header is read. */
   private incompleteTables: TableSummary[] | undefined
-  /** The blocks that have arrived. The trees' pages are slices of these strings, so the state is not held twice. */
+  /** The blocks that wait for `prepare`. The trees' pages are slices of them, so the state is not held twice. */
   private readonly blocks: string[] = []
-  /** How many of those blocks `prepare` has added to the trees. */
-  private blocksAdded = 0
   /** The last key that was read in the current table. The next one must be greater. */
   private lastKey: TableKey | undefined
   /** The pieces of a line whose end has not arrived. */
   private unfinishedLine: Uint8Array[] = []
 
-  constructor(done: (trees: Trees) => void) {
+  constructor(createTree: () => Tree, done: (trees: ReadonlyMap<string, Tree>) => void) {
+    this.createTree = createTree
     this.done = done
   }
 
@@ -51,7 +57,7 @@ export class TablesSink implements SnapshotSink {
   /** Adds one more block to the trees. Returns true if others remain. */
   prepare(): boolean {
     explainDamage('the tables', () => this.addNextBlock())
-    return this.blocksAdded < this.blocks.length
+    return this.blocks.length > 0
   }
 
   private decode(lines: Uint8Array): void {
@@ -67,8 +73,7 @@ export class TablesSink implements SnapshotSink {
 
   private addNextBlock(): void {
     // `prepare` may be called when no block is waiting.
-    const block = this.blocks[this.blocksAdded] ?? ''
-    this.blocksAdded++
+    const block = this.blocks.shift() ?? ''
 
     // Each round adds one page to the first table that still lacks rows.
     let at = 0
@@ -76,7 +81,7 @@ export class TablesSink implements SnapshotSink {
       const table = this.incompleteTables?.[0]
       if (table === undefined) throw new Malformed('it has too many rows')
 
-      const tree = this.trees.get(table.name) ?? new Tree()
+      const tree = this.trees.get(table.name) ?? this.createTree()
       this.trees.set(table.name, tree)
       const missingRows = table.size - tree.size
       at = this.readPage(block, at, tree, missingRows)

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Index, SnapshotSink } from '../../core/index.ts'
 import type { ReplicatedMachine } from '../../machine/index.ts'
-import { readBackup, writeBackup } from '../backup/backup-file.ts'
+import { readBackup, writeUnverified } from '../backup/backup-file.ts'
 
 /** Saves the machine's state, which must be the one after the entry at `index`. */
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
@@ -21,7 +21,7 @@ export async function keepState(directory: string, index: Index, machine: Replic
 
   // A state in memory would end with the process, so write it to a file.
   if (stored === undefined || files === undefined)
-    return writeBackup(join(directory, `diverged-${index}`), async () => machine.snapshot())
+    return writeUnverified(join(directory, `diverged-${index}`), () => machine.snapshot())
 
   // A storage with its own files, such as SQLite, only has to save its latest commands. After a restart, the files may
   // already be ahead of `index`, and the index that they record must not go back.

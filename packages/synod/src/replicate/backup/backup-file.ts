@@ -9,9 +9,9 @@ import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/
 import { basename, dirname, join } from 'node:path'
 import { text as readAsText } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isError, Malformed, simpleMembership } from '../../core/index.ts'
+import { isError, Malformed, messageOf, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
-import { deferringErrors } from '../../machine/index.ts'
+import { deferringErrors, snapshotCheck, StorageFailure } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 
@@ -29,8 +29,8 @@ const memberFileName =
   /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
 /**
- * Writes a backup to `file`. An existing file is replaced only once the new backup is complete and durable. All file
- * access is asynchronous, so that a hanging mount does not block the process.
+ * Writes a backup to `file`. An existing file is replaced only once the new backup is durable, and has been read
+ * back and verified. All file access is asynchronous, so that a hanging mount does not block the process.
  *
  * @param open Returns the state to back up. It may put temporary files in `scratch`, a directory that is removed later.
  * @param approve Called after the backup is written, but before it replaces `file`. If it throws, the backup is
@@ -43,14 +43,32 @@ export async function writeBackup(
   approve?: () => Promise<void>,
 ): Promise<void> {
   await replaceFile(file, async (scratch) => {
-    const source = await open(scratch)
-    try {
-      await writeSource(source, scratch, signal)
-    } finally {
-      source.close()
-    }
+    await writeAndClose(await open(scratch), scratch, signal)
+    await verifyPartial(scratch, file)
+    signal?.throwIfAborted()
     await approve?.()
   })
+}
+
+/** Like `writeBackup`, for a state that must be preserved even if it is damaged. */
+export async function writeUnverified(file: string, open: () => SnapshotSource): Promise<void> {
+  await replaceFile(file, async (scratch) => writeAndClose(open(), scratch, undefined))
+}
+
+/** Reads the file `partialName` in `scratch`, and throws if a restore would refuse it. It is meant to become `file`. */
+async function verifyPartial(scratch: string, file: string): Promise<void> {
+  const explain = (error: unknown): string =>
+    `cannot write the backup ${file}, because it could not be restored: ${messageOf(error)}. Back up another member`
+  const check = reportingErrors(snapshotCheck(), explain)
+
+  await readBackup(join(scratch, partialName), (bytes) => check.write(bytes))
+  try {
+    check.finish()
+  } catch (error) {
+    // This release cannot read the state of a later one. The member that has sent such a backup has verified it.
+    const isFromLaterRelease = isError(error) && error.cause instanceof StorageFailure
+    if (!isFromLaterRelease) throw error
+  }
 }
 
 /**
@@ -65,8 +83,7 @@ export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>,
   await replaceFile(file, async (scratch) => {
     const partialFile = join(scratch, partialName)
     await writeFile(partialFile, bytes, { mode: 0o600, flush: true })
-    // Read the file back only to verify it. Its contents are ignored.
-    await readBackup(partialFile, () => undefined)
+    await verifyPartial(scratch, file)
     signal.throwIfAborted()
   })
   return (await stat(file)).size
@@ -99,6 +116,14 @@ async function replaceFile(file: string, write: (scratch: string) => Promise<voi
 async function exists(path: string): Promise<boolean> {
   const [{ status }] = await Promise.allSettled([stat(path)])
   return status === 'fulfilled'
+}
+
+async function writeAndClose(source: SnapshotSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
+  try {
+    await writeSource(source, scratch, signal)
+  } finally {
+    source.close()
+  }
 }
 
 /** Writes the chunks of `source` to the file `partialName` in `scratch`, and makes that file durable. */

@@ -2,7 +2,7 @@
  * Implements `Replicated.backup`, which backs up a running member while commands continue. There are three steps:
  *
  * 1. `open` begins a snapshot that has every command that was committed before the call.
- * 2. The caller's `WriteBackup` function writes that snapshot.
+ * 2. The caller's `WriteBackup` function writes that snapshot, and verifies the file.
  * 3. `approve` waits up to `comparisonWaitMs` for the members to compare their states, which would reveal a wrong one.
  *    Only after that wait does the new backup replace the file.
  *
