@@ -50,6 +50,14 @@ test.each([
   },
 )
 
+test('a command says that it is a retry, so that the next leader expects it to be slow', async () => {
+  await withScriptedMember({ steps: ['freeze', 'ok'], timeout: 30_000 }, async ({ commands }, attempts) => {
+    await commands.add('')
+
+    expect(attempts.map((attempt) => attempt['isRetry'])).toEqual([undefined, true])
+  })
+})
+
 // `leaders` names the leader before each attempt. With `runsOnLeader`, only the leader runs a command, so a command
 // after which two different leaders have disappeared may be what crashes them.
 test.each([

@@ -33,6 +33,8 @@ export type RejectedDetail =
   | { readonly code: 'overloaded'; readonly limit?: 'deadline' | 'queue' }
   /** The operation is too large for a peer message. */
   | { readonly code: 'too-large' }
+  /** The command took longer than `commandTimeLimit`, and its writes were discarded. */
+  | { readonly code: 'too-slow' }
   | { readonly code: 'no-space' }
   /** The member has lost data, and its peers have not repaired it yet. */
   | { readonly code: 'repairing' }
@@ -127,6 +129,8 @@ export type UnknownDetail =
    * is not sent to a third.
    */
   | { readonly code: 'abandoned' }
+  /** The command took longer than `commandTimeLimit` on one leader, and another leader has had it too. */
+  | { readonly code: 'too-slow' }
   /** The cluster no longer remembers the operation's result. */
   | { readonly code: 'forgotten' }
   /** An RPC of `synod/client` failed after the request may have been sent. */

@@ -383,6 +383,8 @@ export interface Host {
    * has probably ended, but the network may also have reset the connections.
    */
   disconnected?(from: NodeId): void
+  /** @internal Whether peers may be blocked for a known reason, so that their silent connections must stay open. */
+  expectsSilence?(): boolean
   /** Returns the cluster's membership for a joining process, or undefined if this member has not read it yet. */
   introduce(): Introduction | undefined
 }

@@ -20,6 +20,7 @@ import { diskHalt } from './disk/directory.ts'
 import { SyncAllowances } from './disk/sync-allowances.ts'
 import { expectedSyncTime, SyncTimes } from './disk/sync-times.ts'
 import { Effects } from './effects.ts'
+import { ExpectedSilence } from './expected-silence.ts'
 import { MemberCounters } from './member-counters.ts'
 import type { MemberHooks, MemberParts } from './member-parts.ts'
 import type { MemberOptions } from './options.ts'
@@ -73,6 +74,8 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly syncTimes: SyncTimes
   /** Postpones the engine's timers while the disks are slow. */
   readonly syncAllowances: SyncAllowances
+  /** Suspends the timeouts that would take a leader's announced silence for a failure. */
+  readonly silence: ExpectedSilence = new ExpectedSilence(this)
   /** Briefly holds back messages that the next log entries would make unnecessary. */
   readonly deferredMessages: DeferredMessages<Message>
   /** The engine's only way to store records, send messages and report events. */

@@ -592,7 +592,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.links.disconnected(from)
     this.watermarks?.disconnected(from)
     this.health.disconnected(from)
+    this.core.silence.disconnected(from)
     this.failover.disconnected(from)
+  }
+
+  /** @internal */
+  expectsSilence(): boolean {
+    return this.core.silence.isExpected
   }
 
   refused(by: NodeId, refusal: Refusal): void {
@@ -644,9 +650,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.scheduleFlush()
   }
 
-  /** Passes a timeout to the engine, unless slow disks explain the wait. In that case, the timer is extended. */
+  /** Passes a timeout to the engine, unless an announced silence or slow disks explain the wait. */
   private engineTimerDue(timer: TimerName): void {
-    const delay = this.core.syncAllowances.postpone(timer)
+    const { silence, syncAllowances } = this.core
+    const silenceDelay = silence.postpone(timer)
+    const delay = silenceDelay > 0 ? silenceDelay : syncAllowances.postpone(timer)
     if (delay > 0) this.timers.set(this.timers.engine.name(timer), delay)
     else this.engine.timeout(timer)
   }

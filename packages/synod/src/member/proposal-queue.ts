@@ -3,7 +3,10 @@ import type { MemberCore } from './member-core.ts'
 import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Run } from './operation-queue.ts'
 import { Shedding, type AbandonedWrite } from './shedding.ts'
 
-type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes'>
+type Core<Context> = Pick<
+  MemberCore<Context>,
+  'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes' | 'silence'
+>
 
 /**
  * The content of one command, which is one log entry. It has three sections, any of which may be empty:
@@ -246,7 +249,9 @@ export class ProposalQueue<Context> {
     // costly to compute, so it is read only once the plain timeout has passed.
     const requestTimeout = options.proposals.patience
     const overdue = waited - requestTimeout
-    if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'pastRequestTimeout'
+    const isOverdue = overdue >= 0 && overdue >= syncTimes.extraPatience
+    // If the host has blocked the leader, the result of that work may build on the operations that had to wait.
+    if (isOverdue && !this.core.silence.isExpected) return 'pastRequestTimeout'
 
     // An internal operation has no caller, and so no other reason to be dropped.
     const caller = hooks.callerOf?.(context)

@@ -38,6 +38,7 @@ type Core<Context> = Pick<
   | 'transmit'
   | 'hooks'
   | 'applyTime'
+  | 'silence'
 >
 
 /** Every release and every engine can replicate an operation of this size. */

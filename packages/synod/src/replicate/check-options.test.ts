@@ -37,6 +37,12 @@ test('known options cause no warning', () => {
   expect(emitWarning).not.toHaveBeenCalled()
 })
 
+test.each([0, Number.NaN, Infinity, '5000'])('`commandTimeLimit` must not be %s', (limit) => {
+  const options = { ...validOptions, commandTimeLimit: limit as number }
+
+  expect(() => checkOptions(options)).toThrow('commandTimeLimit must be')
+})
+
 test('`insecure` may be text, which means what it says', () => {
   const checking = (insecure: unknown) => () =>
     checkOptions({ ...validOptions, members: { a: '192.0.2.1:7001' }, insecure: insecure as boolean })

@@ -27,6 +27,7 @@ const knownOptions: Rules<ReplicateOptions<unknown, unknown, unknown, unknown, u
   perform: anyValue,
   concurrentEffects: anyValue,
   effectTimeout: anyValue,
+  commandTimeLimit: anyValue,
   keyRetention: anyValue,
   clients: anyValue,
   engine: anyValue,
@@ -92,6 +93,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
     'snapshotEntries',
     'concurrentEffects',
     'effectTimeout',
+    'commandTimeLimit',
     'keyRetention',
   ]
   for (const name of positiveNumbers) {
@@ -99,6 +101,9 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
     if (value !== undefined && !(typeof value === 'number' && value > 0))
       throw new TypeError(`${name} must be a positive number, not ${JSON.stringify(value)}`)
   }
+
+  if (options['commandTimeLimit'] === Infinity)
+    throw new TypeError('commandTimeLimit must be finite, or a command that never ends would stall the cluster forever')
 }
 
 /**

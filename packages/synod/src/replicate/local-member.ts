@@ -1,4 +1,4 @@
-import { Rejected, Unknown } from '../core/index.ts'
+import { membersOf, Rejected, Unknown } from '../core/index.ts'
 import type { EngineStatus, Failure, Index, MembershipChange, NodeId } from '../core/index.ts'
 import type { MachineContext, MachineState, Operation, Outcome } from '../machine/index.ts'
 import { isHealthy } from '../member/index.ts'
@@ -185,6 +185,16 @@ export class LocalMember {
   /** Sends a message to a peer's replica, outside the log. Returns false if it was not sent. Call it inside `enter`. */
   sendToPeer(peer: NodeId, bytes: Uint8Array): boolean {
     return this.member.sendToHost(peer, bytes)
+  }
+
+  /** Like `sendToPeer`, to all other members. */
+  sendToPeers(bytes: Uint8Array): void {
+    for (const id of membersOf(this.status.membership)) if (id !== this.self) this.sendToPeer(id, bytes)
+  }
+
+  /** Keeps the member from taking silence for a failure, for this long from now. See `ExpectedSilence`. */
+  expectSilence(milliseconds: number): void {
+    this.member.core.silence.expect(milliseconds)
   }
 
   /**

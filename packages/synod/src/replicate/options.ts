@@ -51,8 +51,16 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly log?: Logger
   /** Aborting this signal closes the member. */
   readonly signal?: AbortSignal
-  /** How long a call waits for its outcome, in milliseconds. Default: 30,000. */
+  /**
+   * How long a call waits for its outcome, in milliseconds. Default: 30,000, or three times `commandTimeLimit` if that
+   * is more.
+   */
   readonly timeout?: number
+  /**
+   * How long a command may take with `execution: 'leader'`, in milliseconds. A slower one fails with the code
+   * `too-slow`. A command that never ends can stall the cluster for this long. Default: 10,000.
+   */
+  readonly commandTimeLimit?: number
   /** Number of log entries between snapshots. Default: 100,000. */
   readonly snapshotEntries?: number
   /**

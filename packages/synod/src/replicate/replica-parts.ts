@@ -47,6 +47,8 @@ export interface ReplicaParts extends Omit<
   readonly concurrentEffects?: number | undefined
   /** How long a call of `perform` may take, in milliseconds. */
   readonly effectTimeout?: number | undefined
+  /** How long a command may take with `execution: 'leader'`, in milliseconds. */
+  readonly commandTimeLimit?: number | undefined
   /** How long idempotency keys are remembered, in milliseconds. */
   readonly keyRetention?: number | undefined
   /** Keeps an upgrade of Synod reversible until the user finalizes it. */

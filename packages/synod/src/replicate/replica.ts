@@ -13,6 +13,7 @@ import { Proposer } from './calls/proposer.ts'
 import { Reads } from './calls/reads.ts'
 import { CatchUp } from './catch-up.ts'
 import { ClusterClock } from './cluster-clock.ts'
+import { defaultCommandTimeLimit } from './execution/abandonment.ts'
 import { ExecutionChoice } from './execution/choice.ts'
 import { ExecutionSwitch } from './execution/execution-switch.ts'
 import { OnEveryMember } from './execution/on-every-member.ts'
@@ -88,7 +89,7 @@ export class Replica {
 
   /** Each part gets only parts that were built before it. Throws if the machine's initial state is invalid. */
   constructor(parts: ReplicaParts) {
-    const { code, host, log, timeout, holdUpgrade = false } = parts
+    const { code, host, log, timeout, holdUpgrade = false, commandTimeLimit = defaultCommandTimeLimit } = parts
     const { faultModel } = engines[parts.engine]
     const { isByzantine } = faultModel
     const { state, signals } = this
@@ -138,7 +139,9 @@ export class Replica {
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
     const mayRunOnLeader = handlers !== undefined && !isByzantine
-    const onLeader = mayRunOnLeader ? new OnLeader({ ...serving, machine, handlers, host, clock }) : undefined
+    const onLeader = mayRunOnLeader
+      ? new OnLeader({ ...serving, machine, handlers, host, clock, commandTimeLimit })
+      : undefined
     const execution = new ExecutionChoice({ ...serving, handlers, holdUpgrade, onEveryMember, onLeader })
     this.onLeader = onLeader
     this.execution = execution

@@ -110,6 +110,14 @@ export class GuardedHost implements Host {
     this.enter(() => this.boundMember().disconnected?.(from))
   }
 
+  expectsSilence(): boolean {
+    let isExpected = false
+    this.enter(() => {
+      isExpected = this.boundMember().expectsSilence?.() === true
+    })
+    return isExpected
+  }
+
   introduce(): Introduction | undefined {
     let introduction: Introduction | undefined
     this.enter(() => {

@@ -45,6 +45,7 @@ const levels = [
     'emptyBlobs', // A command binds every empty array as an empty blob, also on a Node.js that binds some as NULL.
     'checkedRuns', // A run carries its change to the row checksum, with which every member checks its replay.
     'foundings', // A new cluster gets a random lineage, and the IDs of its effects begin at the time.
+    'slowCommands', // The leader may ask its followers to wait while it runs a command.
   ],
 ] as const
 

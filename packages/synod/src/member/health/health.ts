@@ -10,6 +10,7 @@ import type { Candidacy, HealthReport } from './report.ts'
 type Core = Pick<
   MemberCore,
   | 'ports'
+  | 'silence'
   | 'options'
   | 'state'
   | 'status'
@@ -224,6 +225,10 @@ export class Health {
   check(): void {
     const { timers, options, engine, status } = this.core
     this.revision++
+
+    // While the leader is blocked as announced, a lack of responses says nothing about anybody's health.
+    if (this.core.silence.isExpected) return timers.set('health', options.electionTimeout)
+
     this.own.check()
 
     // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came.

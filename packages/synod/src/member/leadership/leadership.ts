@@ -10,7 +10,17 @@ import { Placement } from './placement.ts'
 
 type Core = Pick<
   MemberCore,
-  'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel' | 'links' | 'syncTimes'
+  | 'ports'
+  | 'options'
+  | 'state'
+  | 'engine'
+  | 'status'
+  | 'timers'
+  | 'sequences'
+  | 'faultModel'
+  | 'links'
+  | 'syncTimes'
+  | 'silence'
 >
 
 /**
@@ -175,7 +185,7 @@ export class Leadership {
     if (this.backOffChecksLeft > 0)
       this.backOffChecksLeft = isSuccessorStalled ? backOffChecks : this.backOffChecksLeft - 1
 
-    if (leading) this.commitWatch.check()
+    if (leading && !this.core.silence.isExpected) this.commitWatch.check()
     this.handover.check()
     this.review()
     this.update()

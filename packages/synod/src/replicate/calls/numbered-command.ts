@@ -64,6 +64,10 @@ export class NumberedCommand implements SentCommand {
     return this.proposal.unvalidated
   }
 
+  get isRetry(): boolean {
+    return this.proposal.isRetry
+  }
+
   /**
    * Whether the command may have been applied, or may still be even if its caller gives up now. That is ruled out only
    * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.

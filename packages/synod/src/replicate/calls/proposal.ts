@@ -19,6 +19,8 @@ export class Proposal implements Caller {
   client: ClientCall | undefined
   /** The client in another process that waits for the result. */
   remote: Caller | undefined
+  /** Whether that client has sent the command before, and got no outcome. */
+  isRetry = false
   /**
    * The current attempt to put the command into the log, which knows whether the command may have been applied.
    * Undefined while the command waits in the proposer's queue.

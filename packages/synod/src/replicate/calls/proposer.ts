@@ -51,6 +51,8 @@ export interface ProposalOptions {
   readonly client?: ClientCall | undefined
   /** The client in another process that waits for the result. */
   readonly remote?: Caller | undefined
+  /** Whether that client has sent the command before, and got no outcome. */
+  readonly isRetry?: boolean | undefined
 }
 
 /** The version of a machine that declares none. The commands of such a machine carry no time. */
@@ -150,6 +152,7 @@ export class Proposer {
       proposal.unvalidated = unvalidated
       proposal.client = client
       proposal.remote = remote
+      proposal.isRetry = options.isRetry === true
       if (signal !== undefined) proposal.rejectOnAbort(signal)
 
       this.unsent.push(proposal)

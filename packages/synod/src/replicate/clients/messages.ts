@@ -63,6 +63,8 @@ export interface CommandRequest {
   readonly since: number
   /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
   readonly timeLeft?: number
+  /** Set if an earlier attempt got no outcome, perhaps because the command is slow. Earlier releases ignore it. */
+  readonly isRetry?: true
 }
 
 export const subjects = ['commands', 'queries', 'events'] as const

@@ -68,9 +68,10 @@ function isClientMessage(head: Head): boolean {
  * - `since` promises that this command is not among the first `since` commands that the cluster has applied.
  * - `key` is the caller's idempotency key, if any.
  *
- * `timeLeft` is for how many more milliseconds the client waits. Earlier releases do not send it.
+ * `timeLeft` is for how many more milliseconds the client waits. Earlier releases send neither it nor `isRetry`.
  */
-function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
+function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft, isRetry }: Head): boolean {
+  if (isRetry !== undefined && isRetry !== true) return false
   if (timeLeft !== undefined && !isCount(timeLeft)) return false
   if (!isCount(sequence) || !isCount(lowest)) return false
 

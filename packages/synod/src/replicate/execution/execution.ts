@@ -16,6 +16,8 @@ export interface SentCommand extends MachineContext {
    * code, and validates this text with its own schema. Undefined if the command must not be validated again.
    */
   readonly unvalidated: string | undefined
+  /** Whether a client has sent the command to another member before, and got no outcome. */
+  readonly isRetry: boolean
 }
 
 /**

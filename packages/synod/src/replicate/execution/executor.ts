@@ -22,7 +22,9 @@ import type { Signals } from '../signals.ts'
 import type { ReplicaState } from '../states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import type { Job } from './job.ts'
+import type { Pauses } from './pauses.ts'
 import { RunChain } from './run-chain.ts'
+import type { SlowCommands } from './slow-commands.ts'
 import { firstStampFrom } from './stamps.ts'
 import { Uncommitted } from './uncommitted.ts'
 
@@ -33,6 +35,8 @@ interface ExecutorParts {
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly state: ReplicaState
   readonly signals: Signals
+  readonly pauses: Pick<Pauses, 'request' | 'began'>
+  readonly slowCommands: SlowCommands
 }
 
 /** How long commands may run before the member gets to send their writes, and to serve its peers. */
@@ -81,8 +85,10 @@ export class Executor {
     this.id = firstStampFrom(host.seed())
     this.lastStamp = this.id
 
-    // Jobs may be waiting for the member to become ready, for a change of leadership, or for a check of the clock.
-    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.checkWaitingSoon)
+    // Jobs may be waiting for the member to become ready, for a change of leadership, for a check of the clock, or
+    // for the followers to accept a pause.
+    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked, parts.pauses.began])
+      signal.on(this.checkWaitingSoon)
     state.changed.on(() => {
       if (state.name === 'stopped') queueMicrotask(() => this.end())
     })
@@ -98,7 +104,7 @@ export class Executor {
   //
   // 1. A job arrives, or something changes that may let the waiting jobs run. Either sets the alarm.
   // 2. The alarm calls `requestTurn`, which sets `isTurnDue` and asks the member for a tick.
-  // 3. At the end of that tick, the member calls `takeTurn`.
+  // 3. At the end of that tick, the member calls `endTick`, which calls `takeTurn`.
 
   private readonly checkWaitingSoon = (): void => {
     if (this.waiting.length > 0) this.alarm.soon()
@@ -110,8 +116,11 @@ export class Executor {
    */
   private requestTurn(): void {
     const { member } = this
-    if (this.waiting.length === 0) return
+    const next = this.waiting.first
+    // A leader that has just woken may have lost its connections, so even refusals wait until its slow run has landed.
+    if (next === undefined || this.parts.slowCommands.hasRunInFlight) return
     if (!member.status.leading) return member.enter(() => this.dropWaiting(notLeading()))
+    if (this.mayRun && !this.parts.slowCommands.mayStart(next)) return this.requestPause()
 
     // Without a delay, ask for a turn now. With one, drop the overdue jobs, and come back here when it has passed.
     const delay = this.delayBeforeRunning()
@@ -122,6 +131,16 @@ export class Executor {
       member.requestTick()
     })
     if (delay > 0) this.alarm.after(delay)
+  }
+
+  /** Asks the followers to wait for the next job. The request may be lost, so the alarm repeats it. */
+  private requestPause(): void {
+    const { member } = this
+    member.enter(() => {
+      this.dropOverdue(member.now())
+      this.parts.pauses.request()
+    })
+    this.alarm.after(retryMs)
   }
 
   /** Returns 0 if commands may run now, and otherwise how long to wait before the next check. */
@@ -135,7 +154,9 @@ export class Executor {
   }
 
   private get mayRun(): boolean {
-    const { state, machine } = this.parts
+    const { state, machine, slowCommands } = this.parts
+    if (slowCommands.hasRunInFlight) return false
+
     // The cluster turns on the rule `runs` once all members have a release that can apply runs.
     const isEnabledInCluster = machine.state.rules.runs
     const isReady = state.allows.calls && isEnabledInCluster && this.storageRecordsWrites
@@ -149,10 +170,20 @@ export class Executor {
 
   // Running
 
-  /** Runs waiting jobs, if `requestTurn` has asked for that. The member calls this at the end of each tick. */
-  takeTurn(): void {
+  /** Called at the end of each tick. Takes a turn if `requestTurn` has asked for one, and ends a needless pause. */
+  endTick(): void {
+    const { slowCommands } = this.parts
+    if (this.isTurnDue) this.takeTurn()
+    if (!slowCommands.isActive) return
+
+    const hadSlowRun = slowCommands.hasRunInFlight
+    const next = this.member.status.leading ? this.waiting.first : undefined
+    slowCommands.review(next, !this.chain.isEmpty)
+    if (hadSlowRun && !slowCommands.hasRunInFlight) this.checkWaitingSoon()
+  }
+
+  private takeTurn(): void {
     const { machine, clock } = this.parts
-    if (!this.isTurnDue) return
     this.isTurnDue = false
 
     if (this.mayRun && machine.canSpeculate) {
@@ -172,9 +203,10 @@ export class Executor {
   /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
   private startJobs(speculation: Speculation): void {
     const { member } = this
+    const { slowCommands } = this.parts
     // This notes which calls and timers the runs in flight have dealt with, so that no job runs one of them again.
     const uncommitted = new Uncommitted()
-    const turn = { state: this.parts.machine.state, uncommitted, speculation, member }
+    const turn = { state: this.parts.machine.state, uncommitted, speculation }
 
     // The last speculation was rolled back, so this one must first repeat the writes of the runs in flight.
     const replayBegan = member.now()
@@ -187,17 +219,22 @@ export class Executor {
     const sliceEnd = now + Math.max(sliceMs, replayMs)
 
     this.dropOverdue(now)
-    while (this.chain.hasCapacity && now < sliceEnd) {
-      const job = this.waiting.shift()
-      if (job === undefined) break
+    // A slow command always ends the turn. If its run is discarded, no later command may see its writes.
+    while (this.chain.hasCapacity && now < sliceEnd && !slowCommands.hasRunInFlight) {
+      const job = this.waiting.first
+      if (job === undefined || !slowCommands.mayStart(job)) break
+      this.waiting.shift()
 
-      const operation = job.start(turn)
+      const began = now
+      const started = job.start(turn)
+      now = member.now()
+      const operation = started?.type === 'run' ? slowCommands.ran(job, started, now - began) : started
+
       // A job that has nothing to propose is already finished.
       if (operation === undefined) job.applied()
       else this.chain.propose(job, operation)
 
       if (operation?.type === 'run') uncommitted.add(operation)
-      now = member.now()
     }
 
     this.pausedUntil = now + pauseFactor * replayMs

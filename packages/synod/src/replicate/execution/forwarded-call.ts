@@ -1,4 +1,4 @@
-import { Rejected, Unknown, type Term } from '../../core/index.ts'
+import { present, Rejected, Unknown, type Term } from '../../core/index.ts'
 import type { CommandOperation } from '../../machine/index.ts'
 import { largeCommandBytes } from '../calls/command-size.ts'
 import type { SentCommand } from './execution.ts'
@@ -14,8 +14,10 @@ export interface Call {
   readonly command: CommandOperation
   /** Has the command's deadline, and receives its outcome. */
   readonly sent: SentCommand
-  /** The attempts that were not refused, each with the term of its leader. Any of them may be applied. */
-  attempts: { readonly number: AttemptNumber; readonly term: Term }[]
+  /** The attempts that were not refused, oldest first, each with the term of its leader. Any of them may be applied. */
+  attempts: { readonly number: AttemptNumber; readonly term: Term; readonly sentAt: number }[]
+  /** The term of the first attempt, even if that was refused. */
+  firstTerm: Term | undefined
   /** When to send the call again, if it has no outcome by then and the leader is the same. */
   resendAt: number
   /** When to give up. It is Infinity until too many leaders have been lost while they had the call. */
@@ -43,6 +45,16 @@ export function lostLeaders({ attempts }: Call, term: Term): number {
   return new Set(earlierTerms).size
 }
 
+/** Returns when the oldest attempt that may still be applied was sent. */
+export function oldestAttemptAt({ attempts }: Call): number {
+  return present(attempts[0], 'the call has an attempt').sentAt
+}
+
+/** Whether a leader before the one of `term` may have had the call. Its command may be why that leader is gone. */
+export function isSuspect({ sent, firstTerm }: Call, term: Term): boolean {
+  return sent.isRetry || (firstTerm !== undefined && firstTerm < term)
+}
+
 /** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
 export function timeLeftOf({ sent }: Call, now: number): number {
   // The command has its own deadline, `until`. If it has a `caller`, that may give up earlier.
@@ -51,8 +63,10 @@ export function timeLeftOf({ sent }: Call, now: number): number {
 }
 
 /** Turns the rejection of one attempt into the error for a call whose earlier attempts may still be applied. */
-export function inDoubt({ message }: Rejected): Unknown {
-  return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code: 'timeout' })
+export function inDoubt({ message, detail }: Rejected): Unknown {
+  // After a timeout, the command is sent again. That must not happen to one that is too slow.
+  const code = detail.code === 'too-slow' ? 'too-slow' : 'timeout'
+  return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code })
 }
 
 /** A member's session keeps the outcomes of its commands. Once it has expired, nobody can tell a call's outcome. */

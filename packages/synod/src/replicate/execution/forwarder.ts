@@ -6,7 +6,7 @@ import type { Signals } from '../signals.ts'
 import { abandoned, lostLeadersMax } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
 import type { SentCommand } from './execution.ts'
-import { inDoubt, lostLeaders, sessionExpired, timeLeftOf, type Call } from './forwarded-call.ts'
+import { inDoubt, lostLeaders, oldestAttemptAt, sessionExpired, timeLeftOf, type Call } from './forwarded-call.ts'
 import type { Intake } from './intake.ts'
 import type { Refusal } from './messages.ts'
 import { Outbox } from './outbox.ts'
@@ -20,11 +20,12 @@ interface ForwarderParts {
   readonly handlers: Handlers
   readonly intake: Pick<Intake, 'accept' | 'ownCallRefused'>
   readonly signals: Signals
+  readonly commandTimeLimit: number
 }
 
 /**
- * How many election timeouts a call still waits after it has lost too many leaders. A leader that was only slow may get
- * the command's result committed meanwhile.
+ * How many election timeouts a call still waits after it has lost too many leaders, and `commandTimeLimit` has passed.
+ * A leader that was only slow refuses the call meanwhile, or gets its result committed.
  */
 const abandonAfterTimeouts = 5
 
@@ -47,6 +48,7 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-
  */
 export class Forwarder {
   private readonly member: ForwarderParts['member']
+  private readonly commandTimeLimit: number
   private readonly alarm: Alarm
   private readonly calls = new CallMap<Call>()
   private readonly outbox: Outbox
@@ -57,6 +59,7 @@ export class Forwarder {
   constructor(parts: ForwarderParts) {
     const { member, intake, signals } = parts
     this.member = member
+    this.commandTimeLimit = parts.commandTimeLimit
     // Code that gives the member work must run as one of the member's events, which `enter` arranges.
     this.alarm = member.alarm(() => member.enter(() => this.review()))
     this.outbox = new Outbox(parts, {
@@ -90,6 +93,7 @@ export class Forwarder {
       command,
       sent,
       attempts: [],
+      firstTerm: undefined,
       resendAt: 0,
       abandonAt: Infinity,
       isInOutbox: false,
@@ -181,7 +185,7 @@ export class Forwarder {
     for (const call of this.calls.values()) {
       this.updateAbandonAt(call, term, now)
 
-      if (now >= call.abandonAt) this.fail(call, abandoned())
+      if (now >= call.abandonAt) this.abandon(call, now)
       else if (this.isOverdue(call, now)) this.fail(call, this.overdueFailure(call))
       else if (now >= call.resendAt) this.outbox.sendSoon(call)
     }
@@ -199,9 +203,17 @@ export class Forwarder {
       return
     }
 
+    // The first of those leaders may still be running a command that is within the limit.
+    const limitEnd = oldestAttemptAt(call) + this.commandTimeLimit
+    const countdownEnd = Math.max(now, limitEnd) + abandonAfterTimeouts * this.member.electionTimeout
+
     // A countdown that is already running keeps its earlier end, and none outlasts the call's deadline.
-    const countdownEnd = now + abandonAfterTimeouts * this.member.electionTimeout
     call.abandonAt = Math.min(call.abandonAt, countdownEnd, call.sent.until)
+  }
+
+  private abandon(call: Call, now: number): void {
+    const waitedMs = now - oldestAttemptAt(call)
+    this.fail(call, abandoned({ waitedMs, commandTimeLimit: this.commandTimeLimit }))
   }
 
   /** Whether it is time to stop trying: the deadline has come, or the caller no longer waits. */

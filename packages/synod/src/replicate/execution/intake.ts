@@ -15,6 +15,7 @@ interface IntakeParts {
   readonly handlers: Handlers
   readonly executor: Pick<Executor, 'add'>
   readonly signals: Signals
+  readonly commandTimeLimit: number
 }
 
 /**
@@ -35,6 +36,7 @@ interface IntakeParts {
 export class Intake implements CallOwner {
   /** Delivers the refusals of the leader's own calls, which need no message. */
   readonly ownCallRefused: Signal<Refusal> = new Signal()
+  readonly commandTimeLimit: number
   private readonly parts: IntakeParts
   /** The buffer in which refusals are encoded. */
   private readonly out = new Writer(256)
@@ -47,6 +49,7 @@ export class Intake implements CallOwner {
 
   constructor(parts: IntakeParts) {
     this.parts = parts
+    this.commandTimeLimit = parts.commandTimeLimit
     parts.signals.statusChanged.on(() => this.noteLeadership())
   }
 
@@ -62,7 +65,7 @@ export class Intake implements CallOwner {
    * Handles a peer's message. It has one request for each call, with the command and the `timeLeft` until the call's
    * deadline. Ignoring a request is safe, because the peer sends it again.
    */
-  receive(origin: NodeId, { term, attempt: attemptNumber, codeVersion, requests }: Requests): void {
+  receive(origin: NodeId, { term, attempt: attemptNumber, codeVersion, isSuspect, requests }: Requests): void {
     const { member, handlers } = this.parts
     this.noteLeadership()
     if (term !== this.ledTerm) return
@@ -75,7 +78,7 @@ export class Intake implements CallOwner {
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request
-      const attempt: Attempt = { origin, attempt: attemptNumber, command, until: now + timeLeft }
+      const attempt: Attempt = { origin, attempt: attemptNumber, command, until: now + timeLeft, isSuspect }
       this.checkAndAccept(attempt, request, context)
     }
   }

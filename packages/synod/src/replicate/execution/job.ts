@@ -20,8 +20,6 @@ export interface Turn {
   readonly uncommitted: Uncommitted
   /** The transaction in which the job runs its command. It is rolled back afterwards. */
   readonly speculation: Speculation
-  /** Provides the clock with which a job measures how long its command takes. */
-  readonly member: { now(): number }
 }
 
 /** A `run` carries a command's writes and outcome. A `repeat` asks for the outcome of a call that has run before. */
@@ -34,8 +32,19 @@ export type JobOperation = Extract<Operation, { type: 'run' | 'repeat' }>
 export interface Job {
   /** The job is dropped if it has not started by this time. */
   readonly until: number
+  /** The encoded command. */
+  readonly text: string
+  /** Whether an earlier leader has had this job, and may have been lost because the command is slow. */
+  readonly isSuspect: boolean
   /** Runs the job's command, if necessary. Returns the operation to propose, or undefined if there is none. */
   start(turn: Turn): JobOperation | undefined
+  /** Called after `start` if the command was slow, in a cluster whose level does not allow pauses yet. */
+  stalled(): void
+  /**
+   * Called after `start` if the command took longer than `commandTimeLimit`. Its run is discarded, and the result of
+   * this method takes its place.
+   */
+  overran(tookMs: number): JobOperation | undefined
   /** Called when the job's operation has taken effect, or at once if `start` returned none. */
   applied(): void
   /** Called when the executor gives the job up. */

@@ -1,12 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  callTimeout,
-  electionTimeout,
-  noLeader,
-  startCall,
-  type ScriptedProcess,
-} from '../../../test/fixtures/replicate/forwarded-call.ts'
-import type { Turn } from './job.ts'
+import { callTimeout, noLeader, startCall } from '../../../test/fixtures/replicate/forwarded-call.ts'
 
 // With `execution: 'leader'`, a command may stall or crash the leader that runs it, and must not do that to one leader
 // after another. So the sender counts a leader as lost if it was replaced without refusing the call, and gives up after
@@ -15,45 +8,51 @@ import type { Turn } from './job.ts'
 // `startCall` returns once a has sent its first attempt, in term 1. A process's `outbox` has the messages that it has
 // sent: a's attempts, or b's refusals. `b.jobs` has the calls that b has accepted, and `responses` what the caller got.
 
-/** Lets b run the call's command, and then be replaced as the leader, which drops the job. */
-function runAndBeReplaced(b: ScriptedProcess, { commandMs }: { commandMs: number }): void {
-  let now = 0
-  // What the executor passes to a job. The call has not run before, and running it only advances the clock.
-  const turn = {
-    state: { isNew: () => true },
-    uncommitted: { hasRunOf: () => false },
-    speculation: {
-      runCall() {
-        now += commandMs
-        return now
-      },
-    },
-    member: { now: () => now },
-  }
-
-  b.jobs[0]?.start(turn as unknown as Turn)
-  b.jobs[0]?.dropped(noLeader)
-}
-
-test('a leader that is replaced after a quick command does not count as lost', async () => {
+test('a leader that is replaced and refuses the call does not count as lost', async () => {
   const { a, b, sent } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndBeReplaced(b, { commandMs: 1 })
+  b.jobs[0]?.dropped(noLeader)
   for (const message of b.outbox) a.receive(message)
 
   // b has refused the attempt, so the call waits in a's queue to be sent again.
   expect(a.forwarder.isQueued(sent)).toBe(true)
 })
 
-test('a leader that is replaced after a slow command counts as lost', async () => {
+test('a leader that is replaced after a slow command counts as lost, if the cluster has no pauses yet', async () => {
   const { a, b } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndBeReplaced(b, { commandMs: electionTimeout })
+  b.jobs[0]?.stalled()
+  b.jobs[0]?.dropped(noLeader)
 
   // The command may have caused the election, so b sends no refusal.
   expect(b.outbox).toEqual([])
+})
+
+test('a call that was too slow is rejected, with its time and the limit', async () => {
+  const { a, b, responses } = await startCall()
+  b.receive(a.outbox[0])
+
+  b.jobs[0]?.overran(2500)
+  b.jobs[0]?.dropped(noLeader)
+  for (const message of b.outbox) a.receive(message)
+
+  const message = expect.stringContaining('took 2500 ms, but `commandTimeLimit` is 2000 ms')
+  expect(responses).toMatchObject([{ name: 'Rejected', detail: { code: 'too-slow' }, message }])
+})
+
+test('a call that was too slow has an unknown outcome if another leader has it too', async () => {
+  const { time, a, b, responses } = await startCall()
+  b.receive(a.outbox[0])
+  a.learn({ term: 2 })
+  await time.runUntil(10)
+
+  b.jobs[0]?.overran(2500)
+  b.jobs[0]?.dropped(noLeader)
+  for (const message of b.outbox) a.receive(message)
+
+  expect(responses).toMatchObject([{ name: 'Unknown', detail: { code: 'too-slow' } }])
 })
 
 test('a call is not sent to a third leader', async () => {

@@ -1,7 +1,7 @@
 /**
  * With `execution: 'leader'`, a member forwards its commands to the leader as `Requests`, and the leader may respond
- * with a `Refusal`. No message carries a command's outcome: the member reads that from the log. See "Forwarded
- * commands" in docs/contribute/formats.md.
+ * with a `Refusal`. No message carries a command's outcome: the member reads that from the log. The other messages
+ * deal with slow commands. See "Forwarded commands" in docs/contribute/formats.md.
  *
  * @module
  */
@@ -22,6 +22,8 @@ export interface Requests {
   readonly attempt: number
   /** The newest version of the user's state machine that the sender's code has. */
   readonly codeVersion: number
+  /** Whether an earlier leader has had some of these commands, and may have been lost because one of them is slow. */
+  readonly isSuspect: boolean
   readonly requests: readonly Request[]
 }
 
@@ -56,8 +58,37 @@ export interface Refusal {
   readonly reason: Rejected
 }
 
-/** The first byte of a message. */
-const kinds = { requests: 1, refusal: 2 } as const
+/** The leader asks its followers to wait for it for `duration` milliseconds. With 0, it ends the pause. */
+export interface Pause {
+  readonly type: 'pause'
+  readonly term: Term
+  /** Rises with each new announcement of the leader's process. */
+  readonly id: number
+  readonly duration: number
+}
+
+/** A follower's response to a `Pause`. */
+export interface PauseAccepted {
+  readonly type: 'pauseAccepted'
+  readonly term: Term
+  readonly id: number
+}
+
+/** A leader's report that a timer's command has exceeded `commandTimeLimit`, and that its run was discarded. */
+export interface Overrun {
+  readonly type: 'overrun'
+  /** The timer's name, and when it was due. */
+  readonly name: string
+  readonly time: number
+  /** The ID with which the leader has recorded its attempt. */
+  readonly executor: number
+  readonly tookMs: number
+}
+
+export type Message = Requests | Refusal | Pause | PauseAccepted | Overrun
+
+/** The first byte of a message. The kinds from 3 on may be sent only with the rule `slowCommands`. */
+const kinds = { requests: 1, refusal: 2, suspectRequests: 3, pause: 4, pauseAccepted: 5, overrun: 6 } as const
 
 /** The byte that says how a request encodes `unvalidated`. */
 const unvalidatedForms = {
@@ -72,8 +103,9 @@ const unvalidatedForms = {
  * Writes the header of a `Requests` message. The caller then adds each request with `writeRequest`. There is no count:
  * the requests simply fill the rest of the message.
  */
-export function beginRequests(out: Writer, { term, attempt, codeVersion }: Omit<Requests, 'type' | 'requests'>): void {
-  out.u8(kinds.requests)
+export function beginRequests(out: Writer, header: Omit<Requests, 'type' | 'requests'>): void {
+  const { term, attempt, codeVersion, isSuspect } = header
+  out.u8(isSuspect ? kinds.suspectRequests : kinds.requests)
   out.u53(term)
   out.u53(attempt)
   out.u53(codeVersion)
@@ -109,18 +141,55 @@ export function writeRefusal(out: Writer, { session, sequence, attempt, reason }
   out.text(writeFailure(reason))
 }
 
-/** Decodes a message of either kind. Throws `Malformed` if it is invalid. */
-export function readMessage(bytes: Uint8Array): Requests | Refusal {
-  const input = new Reader(bytes)
-  const kind = input.u8()
-
-  if (kind === kinds.requests) return readRequests(input)
-  if (kind === kinds.refusal) return readRefusal(input)
-  throw new Malformed(`a message has the unknown kind ${kind}`)
+export function writePause(out: Writer, { term, id, duration }: Omit<Pause, 'type'>): void {
+  out.u8(kinds.pause)
+  out.u53(term)
+  out.u53(id)
+  out.u53(duration)
 }
 
-function readRequests(input: Reader): Requests {
-  const header = { term: input.u53(), attempt: input.u53(), codeVersion: input.u53() }
+export function writePauseAccepted(out: Writer, { term, id }: Omit<PauseAccepted, 'type'>): void {
+  out.u8(kinds.pauseAccepted)
+  out.u53(term)
+  out.u53(id)
+}
+
+export function writeOverrun(out: Writer, { name, time, executor, tookMs }: Omit<Overrun, 'type'>): void {
+  out.u8(kinds.overrun)
+  out.text(name)
+  out.u53(time)
+  out.u53(executor)
+  out.u53(tookMs)
+}
+
+/** Decodes a message of any kind. Throws `Malformed` if it is invalid. */
+export function readMessage(bytes: Uint8Array): Message {
+  const input = new Reader(bytes)
+  const message = readFields(input, input.u8())
+  input.done()
+  return message
+}
+
+function readFields(input: Reader, kind: number): Message {
+  switch (kind) {
+    case kinds.requests:
+    case kinds.suspectRequests:
+      return readRequests(input, kind === kinds.suspectRequests)
+    case kinds.refusal:
+      return readRefusal(input)
+    case kinds.pause:
+      return { type: 'pause', term: input.u53(), id: input.u53(), duration: input.u53() }
+    case kinds.pauseAccepted:
+      return { type: 'pauseAccepted', term: input.u53(), id: input.u53() }
+    case kinds.overrun:
+      return { type: 'overrun', name: input.text(), time: input.u53(), executor: input.u53(), tookMs: input.u53() }
+    default:
+      throw new Malformed(`a message has the unknown kind ${kind}`)
+  }
+}
+
+function readRequests(input: Reader, isSuspect: boolean): Requests {
+  const header = { term: input.u53(), attempt: input.u53(), codeVersion: input.u53(), isSuspect }
 
   const requests: Request[] = []
   while (input.at < input.end) requests.push(readRequest(input))
@@ -147,7 +216,6 @@ function readUnvalidated(input: Reader, { text }: CommandOperation): string | un
 function readRefusal(input: Reader): Refusal {
   const call = { session: input.u53(), sequence: input.u53(), attempt: input.u53() }
   const reason = readFailure(input.text())
-  input.done()
 
   // A failure is either `Rejected` (never applied) or `Unknown` (perhaps applied). Only the first can be a refusal.
   if (!(reason instanceof Rejected)) throw new Malformed('a refusal leaves its outcome open')

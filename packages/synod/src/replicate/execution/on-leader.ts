@@ -10,7 +10,9 @@ import type { Execution, SentCommand } from './execution.ts'
 import { Executor } from './executor.ts'
 import { Forwarder } from './forwarder.ts'
 import { Intake } from './intake.ts'
-import { readMessage } from './messages.ts'
+import { readMessage, type Message } from './messages.ts'
+import { Pauses } from './pauses.ts'
+import { SlowCommands } from './slow-commands.ts'
 import { TimerJobs } from './timer-jobs.ts'
 
 export interface OnLeaderParts {
@@ -22,30 +24,37 @@ export interface OnLeaderParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly log: Logger
+  /** How long a command may take, in milliseconds. */
+  readonly commandTimeLimit: number
 }
 
 /**
  * Implements `execution: 'leader'`: only the leader runs a command, and the log carries the command's writes to the
- * other members. This class connects four components:
+ * other members. This class connects these components:
  *
  * - The `Forwarder` sends this member's commands to the leader.
  * - The `Intake` receives commands on the leader, and gives them to the executor.
  * - `TimerJobs` gives the executor the timers that are due.
  * - The `Executor` runs the commands, and proposes their writes.
+ * - `SlowCommands` and `Pauses` keep a slow command from costing the leader its place.
  *
- * Every member has all four, because any member may become the leader.
+ * Every member has all of them, because any member may become the leader.
  */
 export class OnLeader implements Execution {
   private readonly log: Logger
   private readonly intake: Intake
   private readonly forwarder: Forwarder
   private readonly timerJobs: TimerJobs
+  private readonly pauses: Pauses
 
   constructor(parts: OnLeaderParts) {
-    const executor = new Executor(parts)
+    const pauses = new Pauses(parts)
+    const slowCommands = new SlowCommands({ ...parts, machine: parts.machine.state, pauses })
+    const executor = new Executor({ ...parts, pauses, slowCommands })
     const intake = new Intake({ ...parts, executor })
 
     this.log = parts.log
+    this.pauses = pauses
     this.intake = intake
     this.forwarder = new Forwarder({ ...parts, machine: parts.machine.state, intake })
     this.timerJobs = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
@@ -57,7 +66,7 @@ export class OnLeader implements Execution {
     // first, so that a leader's own commands reach the executor in time.
     parts.signals.proposing.on(() => {
       this.forwarder.sendWaiting()
-      executor.takeTurn()
+      executor.endTick()
     })
   }
 
@@ -82,15 +91,27 @@ export class OnLeader implements Execution {
     return this.timerJobs.fire(count)
   }
 
-  /** Handles a peer's message: either commands for this member as the leader, or the leader's refusal of a command. */
   private received(from: NodeId, bytes: Uint8Array): void {
     try {
-      const message = readMessage(bytes)
-      if (message.type === 'requests') this.intake.receive(from, message)
-      else this.forwarder.refused(message)
+      this.dispatch(from, readMessage(bytes))
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       this.log.warn('dropped a message about commands that cannot be read', { from: nameIn(from), why: error.message })
+    }
+  }
+
+  private dispatch(from: NodeId, message: Message): void {
+    switch (message.type) {
+      case 'requests':
+        return this.intake.receive(from, message)
+      case 'refusal':
+        return this.forwarder.refused(message)
+      case 'pause':
+        return this.pauses.announced(from, message)
+      case 'pauseAccepted':
+        return this.pauses.accepted(from, message)
+      case 'overrun':
+        return this.timerJobs.noteOverrun(message)
     }
   }
 }

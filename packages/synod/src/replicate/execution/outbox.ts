@@ -7,6 +7,7 @@ import { lostLeadersMax } from './abandonment.ts'
 import { ownUseOf } from './code-check.ts'
 import {
   halfTimeoutsUntilResend,
+  isSuspect,
   lostLeaders,
   timeLeftOf,
   tooLarge,
@@ -119,19 +120,26 @@ export class Outbox {
     const until = now + timeLeftOf(call, now)
 
     this.noteAttempt(call, attempt, term, now)
-    this.parts.intake.accept({ origin: this.member.self, attempt, command: call.command, until })
+    this.parts.intake.accept({
+      origin: this.member.self,
+      attempt,
+      command: call.command,
+      until,
+      isSuspect: isSuspect(call, term),
+    })
   }
 
   /** Sends calls to another member, in as many messages as they need. */
   private transmit(calls: readonly Call[], leader: NodeId, term: Term): void {
     const { out } = this
     const now = this.member.now()
+    const hasSuspects = this.parts.machine.rules.slowCommands && calls.some((call) => isSuspect(call, term))
 
     let next = 0
     while (next < calls.length) {
       const attempt = ++this.lastAttempt
       out.reset()
-      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version })
+      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version, isSuspect: hasSuspects })
 
       const included: Call[] = []
       while (next < calls.length && out.length < messageBytes) {
@@ -176,7 +184,8 @@ export class Outbox {
     // The pause starts at half an election timeout. It doubles with each attempt, and is longer for a large command.
     const pauseMs = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
 
-    call.attempts.push({ number, term })
+    call.attempts.push({ number, term, sentAt: now })
+    call.firstTerm ??= term
     call.resendAt = now + pauseMs
     // The leader's refusal of the previous attempt, if there was one, does not apply to this one.
     call.refusal = undefined

@@ -5,17 +5,21 @@
 // That creates a danger. If a timer's command hangs or crashes the leader, the timer is still stored, so the next
 // leader would run it and fail too, and so on forever. Therefore a leader first commits a log entry that says "I am
 // attempting these timers". Later leaders count the unfinished attempts, and give up on a timer that has too many.
+// A timer that is merely slow succeeds at the second attempt, for which the leader announces a pause.
 
-import { isError } from '../../core/index.ts'
+import { isError, Writer } from '../../core/index.ts'
 import { attemptsOfOthers, commandNameIn, isAttemptedBy } from '../../machine/index.ts'
 import type { Handlers, MachineState, TimedRow } from '../../machine/index.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
 import type { LocalMember } from '../local-member.ts'
+import type { Signals } from '../signals.ts'
+import { tooSlow } from './abandonment.ts'
 import type { Executor } from './executor.ts'
 import type { JobOperation, Turn } from './job.ts'
+import { writeOverrun, type Overrun } from './messages.ts'
 
 interface TimerJobsParts {
-  readonly member: Pick<LocalMember, 'submit'>
+  readonly member: Pick<LocalMember, 'submit' | 'enter' | 'sendToPeers'>
   /** The replicated state, which holds the timers. */
   readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules'>
   /** The commands that this member's code defines, for each version of the application's state machine. */
@@ -23,6 +27,8 @@ interface TimerJobsParts {
   readonly clock: Pick<ClusterClock, 'reading'>
   /** This leader's executor. Its `id` identifies the leader in a timer's list of attempts. */
   readonly executor: Pick<Executor, 'id' | 'add'>
+  readonly signals: Signals
+  readonly commandTimeLimit: number
 }
 
 /**
@@ -33,9 +39,20 @@ const attemptsMax = 3
 
 export class TimerJobs {
   private readonly parts: TimerJobsParts
+  /** The latest timer whose command has exceeded the time limit, on this member or on another. */
+  private overrun: Overrun | undefined
 
   constructor(parts: TimerJobsParts) {
     this.parts = parts
+
+    // An operator may retry a failed timer, and it then gets a fresh chance.
+    parts.signals.timerRejected.on(({ name }) => {
+      if (name === this.overrun?.name) this.overrun = undefined
+    })
+  }
+
+  noteOverrun(overrun: Overrun): void {
+    this.overrun = overrun
   }
 
   /** Fires up to `count` timers that are due. Returns false if the caller should pause and then try again. */
@@ -47,11 +64,12 @@ export class TimerJobs {
     const mayRunOnLeader = machine.rules.runs
     if (!mayRunOnLeader) return false
 
-    const names = this.chooseTimers(count).map(({ name }) => name)
+    const timers = this.chooseTimers(count)
+    const names = timers.map(({ name }) => name)
     const attemptOutcome = await member.submit({ type: 'attemptTimers', executor: executor.id, names })
     if (isError(attemptOutcome)) return false
 
-    const jobOutcomes = await Promise.all(names.map(async (name) => this.addJob(name)))
+    const jobOutcomes = await Promise.all(timers.map(async (timer) => this.addJob(timer)))
     return !jobOutcomes.includes('dropped')
   }
 
@@ -73,16 +91,47 @@ export class TimerJobs {
   }
 
   /** Queues a job for the timer. Resolves when the job has finished, or when the executor has given it up. */
-  private async addJob(name: string): Promise<'finished' | 'dropped'> {
+  private async addJob(timer: TimedRow): Promise<'finished' | 'dropped'> {
+    const { machine, executor } = this.parts
+    const { name, time } = timer
+    // A new leader may have chosen the timer before it had applied its predecessor's attempt.
+    const attempted = machine.system.timers.pending.get(name) ?? timer
+
     return new Promise((resolve) => {
-      this.parts.executor.add({
+      executor.add({
         // The job has no deadline by which it must start.
         until: Infinity,
+        text: timer.value,
+        isSuspect: attemptsOfOthers(attempted, executor.id) > 0,
         start: (turn) => this.startJob(name, turn),
+        // The timer's attempts are in the log, so nobody needs to be told.
+        stalled: () => undefined,
+        overran: (tookMs) => {
+          void this.reportOverrun({ type: 'overrun', name, time, executor: executor.id, tookMs })
+          return undefined
+        },
         applied: () => resolve('finished'),
         dropped: () => resolve('dropped'),
       })
     })
+  }
+
+  /**
+   * Makes the next attempt of the timer fail it instead of running it, on whichever member leads. If the message is
+   * lost, the timer still fails after `attemptsMax` leaders.
+   */
+  private async reportOverrun(overrun: Overrun): Promise<void> {
+    const { member, executor } = this.parts
+    this.noteOverrun(overrun)
+
+    // This is called inside the member, which must finish its event before it gets more work.
+    await Promise.resolve()
+    // The peers may have closed their connections. An operation that does nothing is applied once they are back.
+    await member.submit({ type: 'attemptTimers', executor: executor.id, names: [] })
+
+    const out = new Writer(64)
+    writeOverrun(out, overrun)
+    member.enter(() => member.sendToPeers(out.control.subarray(0, out.length)))
   }
 
   /**
@@ -112,12 +161,27 @@ export class TimerJobs {
     if (commandName !== undefined && handlers.at(state.version)?.commands.has(commandName) !== true) return undefined
 
     // When `runTimer` is given an error, it rejects the command with that error instead of running it.
-    const hasTooManyAttempts = attemptsOfOthers(timer, executor.id) >= attemptsMax
-    return speculation.runTimer(timer, hasTooManyAttempts ? abandonedError() : undefined)
+    return speculation.runTimer(timer, this.reasonToGiveUp(timer))
+  }
+
+  /** Returns the timer's error if its command must not run again. */
+  private reasonToGiveUp(timer: TimedRow): Error | undefined {
+    const { executor, commandTimeLimit } = this.parts
+    const { overrun } = this
+
+    const hasOverrun =
+      overrun?.name === timer.name && overrun.time === timer.time && isAttemptedBy(timer, overrun.executor)
+    if (hasOverrun) return errorWith('too-slow', tooSlow(overrun.tookMs, commandTimeLimit).message)
+
+    if (attemptsOfOthers(timer, executor.id) < attemptsMax) return undefined
+    return errorWith(
+      'abandoned',
+      `${attemptsMax} leaders were lost while they had this timer, so its command may crash them, or block them for ` +
+        `longer than \`commandTimeLimit\`, which is ${commandTimeLimit} ms`,
+    )
   }
 }
 
-function abandonedError(): Error {
-  const message = `${attemptsMax} leaders were lost while they had this timer, so its command may block or crash them`
-  return Object.assign(new Error(message), { code: 'abandoned' })
+function errorWith(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code })
 }

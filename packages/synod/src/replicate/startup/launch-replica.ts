@@ -16,6 +16,7 @@ import { checkKind, markKind } from '../kind-marker.ts'
 import { restoredMarker } from '../lineage.ts'
 import type { ReplicateOptions } from '../options.ts'
 import { processHost } from '../process-host.ts'
+import { defaultTimeout } from '../execution/abandonment.ts'
 import { Replica } from '../replica.ts'
 import { keysOfMember } from '../signing.ts'
 import type { ParsedOptions } from './parsed-options.ts'
@@ -29,7 +30,13 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
   { urls, listen, clients, log, keys, tls }: ParsedOptions,
   onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
-  const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
+  const {
+    node,
+    data,
+    engine = defaultEngine,
+    electionTimeout = 1000,
+    timeout = defaultTimeout(options.commandTimeLimit),
+  } = options
   const machineCode = new MachineCode(options.machine)
   // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
@@ -103,12 +110,12 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
 /** The options that a replica takes as they are. */
 type UnchangedOptions = Pick<
   Replica['parts'],
-  'perform' | 'concurrentEffects' | 'effectTimeout' | 'keyRetention' | 'holdUpgrade'
+  'perform' | 'concurrentEffects' | 'effectTimeout' | 'commandTimeLimit' | 'keyRetention' | 'holdUpgrade'
 >
 
 function unchangedOptions(options: UnchangedOptions): UnchangedOptions {
-  const { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade } = options
-  return { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade }
+  const { perform, concurrentEffects, effectTimeout, commandTimeLimit, keyRetention, holdUpgrade } = options
+  return { perform, concurrentEffects, effectTimeout, commandTimeLimit, keyRetention, holdUpgrade }
 }
 
 /**

@@ -136,7 +136,7 @@ export class IncomingConnection {
 
     this.silentTicks = this.received === this.receivedAtTick ? this.silentTicks + 1 : 0
     this.receivedAtTick = this.received
-    if (this.silentTicks >= this.context.limits.silentTicksMax) {
+    if (this.silentTicks >= this.context.limits.silentTicksMax && !this.context.host.expectsSilence()) {
       this.context.log.debug('closing the connection of a silent peer', this.logFields())
       this.destroy()
       return

@@ -313,7 +313,7 @@ export class OutgoingConnection {
 
     receipts.beginTick()
     const isStalled = receipts.outstanding > 0 && receipts.unacknowledgedTicks >= limits.unacknowledgedTicksMax
-    if (isStalled) {
+    if (isStalled && !this.context.host.expectsSilence()) {
       const waited = receipts.unacknowledgedTicks * limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${receipts.outstanding} bytes unacknowledged)`,

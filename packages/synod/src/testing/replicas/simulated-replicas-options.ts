@@ -16,6 +16,8 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly perform?: Perform<EffectOf<Result> | NoInfer<Effect>>
   /** How long a call of `perform` may take, in simulated milliseconds. */
   readonly effectTimeout?: number
+  /** How long a command may take with `execution: 'leader'`, in simulated milliseconds. */
+  readonly commandTimeLimit?: number
   /** How long idempotency keys are remembered, in simulated milliseconds. */
   readonly keyRetention?: number
   /** The consensus engine. Default: `raft`. */

@@ -14,6 +14,7 @@ import {
 import { MachineCode, type Machine, type StorageMachine } from '../../machine/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
+import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
 import type { MachineMember } from '../../replicate/local-member.ts'
 import type { MemberHost } from '../../replicate/member-host.ts'
 import type { MachineApi } from '../../machine/index.ts'
@@ -142,7 +143,7 @@ export class SimulatedReplicas<
 
   /** Builds a member each time that the world starts its process. `ports` are its simulated disk, network and clock. */
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
-    const { engine = defaultEngine, perform, effectTimeout, keyRetention } = this.options
+    const { engine = defaultEngine, perform, effectTimeout, commandTimeLimit, keyRetention } = this.options
     const checkedMachine = this.checkedMachineOf(self)
     const { isByzantine } = faultModels[engine]
 
@@ -170,9 +171,10 @@ export class SimulatedReplicas<
       holdUpgrade: this.options.holding?.has(self),
       limits: this.options.limits,
       effectTimeout,
+      commandTimeLimit,
       keyRetention,
       log: this.loggerOf(self),
-      timeout: 30_000,
+      timeout: defaultTimeout(commandTimeLimit),
     })
 
     replica.signals.replayDiffered.on((index) => {

@@ -100,6 +100,7 @@ const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
 const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
   aborted: 'aborted',
   abandoned: 'abandoned',
+  'too-slow': 'too-slow',
   stopping: 'stopping',
   expired: 'forgotten',
   'no-leader': 'timeout',

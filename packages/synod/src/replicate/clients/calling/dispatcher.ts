@@ -234,7 +234,8 @@ export class Dispatcher implements Transport {
     // `lowest` is the oldest unfinished command's number. The members may discard the outcomes of those before it.
     const { lowest } = this.sequences
     const timeLeft = Math.min(Math.max(0, Math.ceil(call.until - performance.now())), Number.MAX_SAFE_INTEGER)
-    return { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft }
+    const request = { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft } as const
+    return call.isInDoubt ? { ...request, isRetry: true } : request
   }
 
   /** The member has fallen silent. The call is repeated elsewhere, but this attempt may still get a response. */

@@ -40,6 +40,15 @@ function rankOf(link: Link | undefined): number {
   return leader === member ? ranks.leader : ranks.follower
 }
 
+/**
+ * Whether a member's calls in flight are worth waiting for. If only the leader runs commands, that includes a member
+ * without a leader. It counts the leaders that each command has blocked, and another member would start that anew.
+ */
+function mayCompleteCalls(link: Link): boolean {
+  const lowestRank = link.status.runsOnLeader === true ? ranks.leaderless : ranks.follower
+  return rankOf(link) >= lowestRank
+}
+
 /** How long the router waits for an address that has not responded, before it goes on with another one. */
 const dialStaggerMs = 200
 /** The pause before an address is tried again doubles with each attempt, up to a maximum. */
@@ -125,7 +134,7 @@ export class Router {
 
     // Close a draining connection once its calls are done, or if its member can no longer complete them.
     for (const link of this.draining)
-      if (link.isIdle || rankOf(link) < ranks.follower) link.close(link.status.problem ?? 'it is not the leader')
+      if (link.isIdle || !mayCompleteCalls(link)) link.close(link.status.problem ?? 'it is not the leader')
 
     // Keep looking until the leader is connected.
     if (!isNeeded || rankOf(this.link) === ranks.leader) return

@@ -65,7 +65,7 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
       return replica.machine.state.commands
     },
     status: statusReader(replica),
-    command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
+    command: ({ name, key, sequence, lowest, since, isRetry }, clientId, input, caller, admit) => {
       // A client may send the same command through several members. These fields let the cluster apply it only once:
       //
       // - `sequence` numbers the client's commands, and `lowest` is the oldest that the client still waits for.
@@ -73,7 +73,7 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
       //   forgotten a later one, that may have been this one, so it refuses the command.
       // - `key` is the idempotency key, if there is one.
       const client = { id: clientId, sequence, lowest, since }
-      const options = { key, client, remote: caller } satisfies ProposalOptions
+      const options = { key, client, remote: caller, isRetry } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
     },
     query: (name, input, isLocal, step) =>
