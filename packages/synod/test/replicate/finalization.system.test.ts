@@ -95,8 +95,8 @@ test('a member logs the state of the upgrade, and the finalization has its own c
 
   await Promise.all([member.finalizeUpgrade(), member.finalizeUpgrade()])
   expect(countLogged('upgrade is finalized')).toBe(1)
-  // The three commands, and one finalization.
-  expect(member.metrics().commands).toBe(4)
+  // The three commands, and one raise each to the levels 2 and 3.
+  expect(member.metrics().commands).toBe(5)
 })
 
 test('a new cluster logs no upgrade', async () => {
