@@ -1,5 +1,5 @@
-import { mkdtempSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdtempSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { freePorts } from '../cluster.ts'
 import { table } from '../engines/tables.ts'
 import { conditions } from '../machine.ts'
@@ -22,7 +22,10 @@ const usage = `Compares \`execution: 'leader'\` with execution on every member. 
   --rounds N       number of rounds, whose median is shown (default 5)
   --seconds N      duration of each measurement on loopback (default 1)
   --round-trip MS  delay the connections between the members, and measure the latency at fixed rates for 4 s each
+  --against FOLDER compare each way of execution with the same one in another clone, in which npm ci has run
 `
+
+const memberProgram = 'execution-member.ts'
 
 /** V8 needs some seconds of load to optimize the code of three members. */
 const warmUp = { callers: 64, seconds: 6 }
@@ -32,6 +35,21 @@ interface Options {
   readonly rounds: number
   readonly seconds: number
   readonly roundTrip: number | undefined
+  /** The member's program in the other clone. */
+  readonly otherProgram: string | undefined
+}
+
+/** What one of the two clusters runs. */
+interface Side {
+  readonly program: string
+  readonly execution: Execution
+}
+
+interface Pair {
+  readonly title: string
+  readonly service: ServiceName
+  readonly own: Side
+  readonly other: Side
 }
 
 interface Row {
@@ -56,6 +74,7 @@ function read(args: string[]): Options {
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '1' },
     'round-trip': { type: 'string' },
+    against: { type: 'string' },
   })
 
   const only = values.only.split(',')
@@ -69,26 +88,48 @@ function read(args: string[]): Options {
     rounds: positiveInteger('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
     roundTrip: roundTrip === undefined ? undefined : positive('--round-trip', roundTrip),
+    otherProgram: values.against === undefined ? undefined : memberProgramIn(values.against),
   }
 }
 
-async function run({ only, rounds, seconds, roundTrip }: Options): Promise<number> {
+function memberProgramIn(clone: string): string {
+  const program = resolve(clone, 'bench/src/replicate', memberProgram)
+  // Without packages of its own, a clone inside this one would run this source.
+  const missing = [program, resolve(clone, 'node_modules/synod')].find((path) => !existsSync(path))
+  if (missing === undefined) return program
+
+  throw new WrongOption(`--against: ${missing} is missing: name a clone of 0.2.0 or later, and run npm ci in it`)
+}
+
+async function run({ only, rounds, seconds, roundTrip, otherProgram }: Options): Promise<number> {
   const folder = scratchFolder()
   const rows = roundTrip === undefined ? loopbackRows(seconds) : distantRows(roundTrip)
   console.log(`${conditions(folder)}\n`)
 
   const lines: string[][] = []
-  for (const service of only) {
-    await using onLeader = await startCluster(folder, service, 'leader', roundTrip)
-    await using onAll = await startCluster(folder, service, 'all', roundTrip)
+  for (const pair of only.flatMap((service) => pairsOf(service, otherProgram))) {
+    await using own = await startCluster(folder, pair.service, pair.own, roundTrip)
+    await using other = await startCluster(folder, pair.service, pair.other, roundTrip)
 
-    for (const cluster of [onLeader, onAll]) await cluster.measure({ role: 'leader', load: warmUp })
+    for (const cluster of [own, other]) await cluster.measure({ role: 'leader', load: warmUp })
 
-    for (const row of rows) lines.push([`${service}: ${row.title}`, ...(await compare(row, onLeader, onAll, rounds))])
+    for (const row of rows) lines.push([`${pair.title}: ${row.title}`, ...(await compare(row, own, other, rounds))])
   }
 
-  console.log(table(['', 'on the leader', 'on every member', 'ratio'], lines))
+  const sides = otherProgram === undefined ? ['on the leader', 'on every member'] : ['this source', 'the other clone']
+  console.log(table(['', ...sides, 'ratio'], lines))
   return 0
+}
+
+function pairsOf(service: ServiceName, otherProgram: string | undefined): Pair[] {
+  const onLeader: Side = { program: memberProgram, execution: 'leader' }
+  const onAll: Side = { program: memberProgram, execution: 'all' }
+  if (otherProgram === undefined) return [{ title: service, service, own: onLeader, other: onAll }]
+
+  return [onLeader, onAll].map((own) => {
+    const other = { program: otherProgram, execution: own.execution }
+    return { title: `${service} on ${own.execution}`, service, own, other }
+  })
 }
 
 function loopbackRows(seconds: number): Row[] {
@@ -125,9 +166,9 @@ function distantRows(roundTrip: number): Row[] {
 }
 
 /** Returns the median of each cluster, and the median of the rounds' ratios. */
-async function compare(row: Row, onLeader: Cluster, onAll: Cluster, rounds: number): Promise<string[]> {
-  const own = { cluster: onLeader, figures: [] as number[] }
-  const other = { cluster: onAll, figures: [] as number[] }
+async function compare(row: Row, ownCluster: Cluster, otherCluster: Cluster, rounds: number): Promise<string[]> {
+  const own = { cluster: ownCluster, figures: [] as number[] }
+  const other = { cluster: otherCluster, figures: [] as number[] }
 
   for (let round = 0; round < rounds; round++) {
     const order = round % 2 === 0 ? [own, other] : [other, own]
@@ -142,7 +183,7 @@ async function compare(row: Row, onLeader: Cluster, onAll: Cluster, rounds: numb
 async function startCluster(
   folder: string,
   service: ServiceName,
-  execution: Execution,
+  { program, execution }: Side,
   roundTrip: number | undefined,
 ): Promise<Cluster> {
   const stack = new AsyncDisposableStack()
@@ -159,7 +200,7 @@ async function startCluster(
 
   const starting = Array.from(listening, async ([node, listen]) => {
     const placement = { node, listen, members, data: join(parent, node) }
-    return forkMember('execution-member.ts', { service, execution, placement } satisfies MemberSettings)
+    return forkMember(program, { service, execution, placement } satisfies MemberSettings)
   })
   const processes = await Promise.all(starting)
 

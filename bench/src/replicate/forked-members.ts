@@ -1,11 +1,14 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
+import { resolve } from 'node:path'
 import type { Timing } from './timed-calls.ts'
 
-/** Runs a program of this folder with the settings as its argument, and waits for its first message. */
+/**
+ * Runs a program with the settings as its argument, and waits for its first message. A relative `file` is in this
+ * folder.
+ */
 export async function forkMember(file: string, settings: object): Promise<ChildProcess> {
-  const program = join(import.meta.dirname, file)
+  const program = resolve(import.meta.dirname, file)
   const member = fork(program, [JSON.stringify(settings)], { execArgv: ['-C', '@synod/source'] })
 
   // This also ends a wait for its next message.
