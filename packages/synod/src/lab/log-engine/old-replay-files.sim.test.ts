@@ -29,8 +29,9 @@ test.each(readdirSync(folder))(
     const outcomeAfterSaving = replay(savedAgain.plan)
 
     expect(read.plan, 'reading loses no part of the plan').toMatchObject(JSON.parse(text).plan)
-    // Watermarks, with which a member notices lost journal files, are on by default today. These files predate them.
-    expect(settingsOf(savedAgain.plan)).toMatchObject({ member: { watermarks: false } })
+    // Watermarks, with which a member notices lost journal files, are on by default today. Version 3 predates them.
+    const impliedSettings = read.version < 4 ? { member: { watermarks: false } } : {}
+    expect(settingsOf(savedAgain.plan)).toMatchObject(impliedSettings)
     // `judged` means that the run reached its end and the final checks.
     expect(outcome).toMatchObject({ violation: undefined, judged: true })
     expect(outcomeAfterSaving.trace.hash).toBe(outcome.trace.hash)

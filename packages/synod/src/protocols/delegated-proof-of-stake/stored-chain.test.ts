@@ -6,12 +6,15 @@ import { delegatedProofOfStakeCodec } from './codec.ts'
 import type { Durable } from './messages.ts'
 
 // Goal: a journal that an earlier release has written still leads to the same chain. Method: start a node on a journal
-// that the build of commit 467ed4c1 wrote. Its chain has forks, and handovers: changes of the elected producers.
+// that such a release wrote. Its chain has forks, and handovers: changes of the elected producers.
 
-test('a chain that 467ed4c1 has stored, with forks and early handovers, opens at the same head', () => {
+test.each([
+  { release: '467ed4c1', rules: 'earlier', file: 'stored-chain.json' },
+  { release: '0.2.0', rules: 'safe', file: 'stored-safe-chain.json' },
+])('a chain that $release has stored, with the $rules election rules, opens at the same head', ({ file }) => {
   // The file has the name of a `node`, its journal `records`, and the state that they led to: the chain's `head`, the
   // number of `decided` blocks, and the `schedule` of producers.
-  const stored = JSON.parse(readFileSync(new URL('testdata/stored-chain.json', import.meta.url), 'utf8'))
+  const stored = JSON.parse(readFileSync(new URL(`testdata/${file}`, import.meta.url), 'utf8'))
 
   // These must be the stored chain's own settings, because they determine its genesis block. Each letter is a node.
   const stakes = { a: 3, b: 2, e: 2, f: 1 }
