@@ -11,14 +11,18 @@ export interface Release {
 }
 
 /** The release from which the Helm chart's upgrade is checked. */
-export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization'] }
+export const chartRelease: Release = { commit: 'd088bcb2', lacks: ['finalization', 'leader execution'] }
 
-/** The releases that can run all of the upgrade's clusters. */
-export const recentReleases: readonly Release[] = [chartRelease, { commit: '467ed4c1', lacks: [] }]
+/** The releases from which an upgrade under load is checked. */
+export const recentReleases: readonly Release[] = [
+  chartRelease,
+  { commit: '467ed4c1', lacks: ['leader execution'] },
+  { commit: '3dc94087', lacks: [] }, // 0.2.0
+]
 
 export const releases: readonly Release[] = [
   { commit: '78bc5fe', lacks: ['pbft', 'leases', 'users', 'backups', 'replicate'] },
-  { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups'] },
+  { commit: '1f14970', lacks: ['collections', 'sqlite', 'replica backups', 'leader execution'] },
   ...recentReleases,
 ]
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { freePorts } from '../free-ports.ts'
 import { Project } from '../installation/project.ts'
-import { until } from '../upgrade/member.ts'
+import { until } from '../upgrade/caller.ts'
 import type { Build, Release } from './builds.ts'
 import { assertKept } from './names.ts'
 

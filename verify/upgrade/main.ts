@@ -3,18 +3,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readOptions, runProgram, positiveInteger, WrongOption } from '../../bench/src/options.ts'
 import { currentBuild, recentReleases, releasedBuild, whyUnavailable } from '../released/builds.ts'
-import { programsOf, programsOfTarballs, tarballs } from './programs.ts'
+import type { Cluster, Place } from './member.ts'
+import { programsOf, programsOfTarballs, tarballs, type Programs } from './programs.ts'
 import { Replicas } from './replicas.ts'
-import { upgrade } from './rolling-upgrade.ts'
+import { RollingUpgrade } from './rolling-upgrade.ts'
 import { Servers } from './servers.ts'
+import { Services } from './services.ts'
 
 const usage = `Upgrades clusters from each recent release to this source and back, one member at a time, under load.
 In each cluster, a member of each release falls behind and installs a snapshot from the other release.
-A cluster of replicate() then finalizes the upgrade, after which a release without that feature must refuse its data.
+A cluster of replicate() then finalizes the upgrade, after which the old release must refuse its data.
+The service clusters add commands on the leader, keys, timers, effects, a client of the old release, and a new member.
+Those that are named automatic have no holdUpgrade, and do not go back.
 
   npm run upgrade
 
-  --only TEXT     only the clusters whose name contains the text, such as pbft, replicate-raft or 467ed4c1
+  --only TEXT     only the clusters whose name contains the text, such as pbft, service or 3dc94087
   --artifacts     upgrade to the tarballs from npm run release, instead of this source
   --base-port N   the first of eight ports (default 32200)
 
@@ -28,13 +32,40 @@ const engines = [
   { engine: 'pbft', signs: true, kind: 'collections', names: ['a', 'b', 'c', 'd'] },
 ] as const
 
-const kinds = Object.entries({ server: Servers, replicate: Replicas }).flatMap(([product, Cluster]) =>
-  engines.map((setup) => ({ kind: `${product}-${setup.engine}`, Cluster, setup })),
+const services = [
+  { storage: 'sqlite', execution: 'leader', engine: 'raft', holdUpgrade: true },
+  { storage: 'collections', execution: 'leader', engine: 'multi-paxos', holdUpgrade: true },
+  { storage: 'collections', execution: 'leader', engine: 'raft', holdUpgrade: false },
+  { storage: 'sqlite', execution: 'all', engine: 'raft', holdUpgrade: false },
+] as const
+
+interface Scenario {
+  readonly name: string
+  /** Whether the members also go back to the old release. */
+  readonly isReversible: boolean
+  readonly create: (place: Place) => Cluster
+}
+
+const basicScenarios: readonly Scenario[] = Object.entries({ server: Servers, replicate: Replicas }).flatMap(
+  ([product, Product]) =>
+    engines.map((setup) => ({
+      name: `${product}-${setup.engine}`,
+      isReversible: true,
+      create: (place: Place) => new Product({ ...setup, ...place }),
+    })),
 )
 
-const clusters = recentReleases.flatMap((release) =>
-  kinds.map(({ kind, Cluster, setup }) => ({ name: `${kind}-${release.commit}`, release, Cluster, setup })),
-)
+const serviceScenarios: readonly Scenario[] = services.map((setup) => ({
+  name: `service-${setup.storage}-on-${setup.execution}-${setup.holdUpgrade ? 'held' : 'automatic'}`,
+  isReversible: setup.holdUpgrade,
+  create: (place) => new Services({ ...setup, ...place }),
+}))
+
+const clusters = recentReleases.flatMap((release) => {
+  const hasServices = !release.lacks.includes('leader execution')
+  const scenarios = hasServices ? [...basicScenarios, ...serviceScenarios] : basicScenarios
+  return scenarios.map((scenario) => ({ name: `${scenario.name}-${release.commit}`, release, scenario }))
+})
 
 interface Options {
   readonly chosen: typeof clusters
@@ -70,13 +101,16 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
   }
 
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
-  const current = artifacts ? await programsOfTarballs(root) : await programsOf(await currentBuild(), root)
+  const current = artifacts ? programsOfTarballs(root) : programsOf(await currentBuild(), root)
   // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
 
+  const oldPrograms = new Map<string, Programs>()
   let failed = 0
-  for (const { name, release, Cluster, setup } of chosen) {
-    const old = await programsOf(await releasedBuild(release), root)
+  for (const { name, release, scenario } of chosen) {
+    const old = oldPrograms.get(release.commit) ?? programsOf(await releasedBuild(release), root)
+    oldPrograms.set(release.commit, old)
+
     const folder = join(root, name)
     mkdirSync(folder)
 
@@ -85,7 +119,8 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
     try {
       const oldFinalizes = !release.lacks.includes('finalization')
-      await upgrade(new Cluster({ ...setup, folder, port }), { old, current, oldFinalizes }, report)
+      const cluster = scenario.create({ folder, port })
+      await new RollingUpgrade(cluster, { old, current, oldFinalizes }, report).run(scenario)
       rmSync(folder, { recursive: true })
     } catch (error) {
       failed++

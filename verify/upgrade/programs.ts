@@ -9,8 +9,6 @@ import { programIn, type Build } from '../released/builds.ts'
 /** Small, so that the members take and exchange snapshots. They keep as many entries before a snapshot. */
 export const snapshotEntries = 64
 
-const replicaProgram = join(import.meta.dirname, 'replica-program.ts')
-
 /** The packages that `npm run release` writes, and the folders into which they are unpacked. */
 export const tarballs: Readonly<Record<string, string>> = {
   [join(releaseFolder, `synod-${version}.tgz`)]: 'node_modules/synod',
@@ -20,30 +18,47 @@ export const tarballs: Readonly<Record<string, string>> = {
 /** The files that the members of one release run. */
 export interface Programs {
   readonly server: string
-  readonly replica: string
+  /** Bundles a user's program from this folder with the release, once, and returns its file. */
+  readonly bundled: (program: string) => Promise<string>
 }
 
 /** Writes the programs of a build into `folder`. */
-export async function programsOf(build: Build, folder: string): Promise<Programs> {
+export function programsOf(build: Build, folder: string): Programs {
   return {
     server: serverWithShortLog(build, mkdtempSync(join(folder, 'server-'))),
-    replica: await programIn(build, replicaProgram, folder),
+    bundled: memoized(async (program) => programIn(build, join(import.meta.dirname, program), folder)),
   }
 }
 
 /** Writes programs into `folder` that use only the compiled code in the release's tarballs. */
-export async function programsOfTarballs(folder: string): Promise<Programs> {
+export function programsOfTarballs(folder: string): Programs {
   const root = mkdtempSync(join(folder, 'tarballs-'))
   for (const [tarball, place] of Object.entries(tarballs)) {
     mkdirSync(join(root, place), { recursive: true })
     execFileSync('tar', ['-xzf', tarball, '--strip-components=1', '-C', join(root, place)])
   }
-  const input = join(root, 'replica.ts')
-  cpSync(replicaProgram, input)
-  const output = { dir: root, entryFileNames: '[name].mjs', chunkFileNames: '[name].mjs' }
-  await rolldown({ cwd: root, input, platform: 'node', tsconfig: false, output })
+
+  // The programs are copied, so that their imports of `synod` resolve to the unpacked package.
+  const sources = join(root, 'sources')
+  cpSync(import.meta.dirname, sources, { recursive: true })
+  const bundle = async (program: string): Promise<string> => {
+    const dir = mkdtempSync(join(root, 'program-'))
+    const output = { dir, entryFileNames: 'main.mjs', chunkFileNames: '[name].mjs' }
+    await rolldown({ cwd: root, input: join(sources, program), platform: 'node', tsconfig: false, output })
+    return join(dir, 'main.mjs')
+  }
+
   const command = join(root, 'packages/server/dist/command/main.cjs')
-  return { server: serverWithShortLog({ root, command }, join(root, 'server')), replica: join(root, 'replica.mjs') }
+  return { server: serverWithShortLog({ root, command }, join(root, 'server')), bundled: memoized(bundle) }
+}
+
+function memoized(bundle: Programs['bundled']): Programs['bundled'] {
+  const files = new Map<string, Promise<string>>()
+  return async (program) => {
+    const file = files.get(program) ?? bundle(program)
+    files.set(program, file)
+    return file
+  }
 }
 
 /**

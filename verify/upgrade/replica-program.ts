@@ -1,13 +1,12 @@
-// A user's program. It imports only `synod`, so the same file runs on both releases.
-import { collections, Rejected, replicate, table, Unknown, type Replicated, type ReplicateOptions } from 'synod'
+// A user's program. It imports only `synod`, so the same file runs on both releases. Its machines have one `apply`
+// function, which runs on every member.
+import { collections, replicate, table, type Replicated } from 'synod'
 import { sqlite } from 'synod/sqlite'
+import { log, serveAsMember, type Options } from './program-side.ts'
 
-export type Options = Omit<ReplicateOptions<unknown, unknown, unknown, unknown>, 'machine' | 'perform'>
 export type Kind = 'plain' | 'collections' | 'sqlite'
 
-export type Request =
-  | { readonly type: 'write'; readonly key: string }
-  | { readonly type: 'index' | 'keys' | 'finalize' }
+export type Request = { readonly type: 'write'; readonly key: string } | { readonly type: 'keys' }
 
 /** Binary values and rejections are part of the workload, because both releases must encode them alike. */
 interface Command {
@@ -23,11 +22,7 @@ interface List {
   keys(): Promise<readonly unknown[]>
 }
 
-const print = (message: string, fields: object = {}): void => console.log(message, JSON.stringify(fields))
-const options: Options = {
-  ...(JSON.parse(process.argv[3] ?? '') as Options),
-  log: { debug: () => undefined, info: print, warn: print, error: print },
-}
+const options: Options = { ...(JSON.parse(process.argv[3] ?? '') as Options), log }
 
 function keyOf({ key }: Command): string {
   if (key === '') throw Object.assign(new Error('the key is empty'), { code: 'empty' })
@@ -68,25 +63,11 @@ const lists: Readonly<Record<Kind, () => Promise<List>>> = {
 const list = await lists[process.argv[2] as Kind]()
 const { member } = list
 
-/** Returns null if the call failed. */
 async function respond(request: Request): Promise<unknown> {
-  try {
-    if (request.type === 'index') return member.metrics().decidedIndex
-    if (request.type === 'keys') return await list.keys()
-    if (request.type === 'write') await member.propose({ key: request.key, bytes: new Uint8Array(100).fill(200) })
-    else await member.finalizeUpgrade()
-    return true
-  } catch (error) {
-    if (error instanceof Rejected || error instanceof Unknown) return null
-    throw error
-  }
+  if (request.type === 'keys') return list.keys()
+
+  await member.propose({ key: request.key, bytes: new Uint8Array(100).fill(200) })
+  return true
 }
 
-process.on('message', ([id, request]: readonly [number, Request]) => {
-  void respond(request).then((response) => process.send?.([id, response]))
-})
-process.on('SIGTERM', () => void member.close())
-print('the replica serves')
-const halt = await member.closed
-if (halt !== undefined) print(halt.message)
-process.exit(halt === undefined ? 0 : 1)
+await serveAsMember(member, respond)

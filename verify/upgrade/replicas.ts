@@ -1,93 +1,31 @@
 import assert from 'node:assert/strict'
-import type { ChildProcess } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { advance, Member, until, type Cluster, type Setup } from './member.ts'
+import type { Cluster, Setup } from './member.ts'
+import type { Options } from './program-side.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
-import type { Kind, Options, Request } from './replica-program.ts'
+import type { Kind, Request } from './replica-program.ts'
+import { finalizeHeld, Replica } from './replica.ts'
 
-/** A process that calls `replicate()`. Its state is the list of the written keys. */
-class Replica extends Member {
-  private readonly args: readonly string[]
-  private readonly pending = new Map<number, (response: unknown) => void>()
-  private serving: ChildProcess | undefined
-  private lastId = 0
-
+/** A replica whose state is the list of the written keys. */
+class ListReplica extends Replica<Request> {
   constructor(folder: string, kind: Kind, options: Omit<Options, 'data'>) {
-    super(options.node, folder)
-    this.args = [kind, JSON.stringify({ ...options, data: this.directory })]
-  }
-
-  async start(build: Programs): Promise<void> {
-    const child = await this.run([build.replica, ...this.args], 'the replica serves')
-    this.serving = child
-    child.on('message', ([id, response]: readonly [number, unknown]) => this.settle(id, response))
-    child.once('exit', () => {
-      this.serving = undefined
-      for (const id of this.pending.keys()) this.settle(id, null)
-    })
-  }
-
-  /** Starts a build that must stop by itself, because the data is too new for it. */
-  async startRefused(build: Programs): Promise<void> {
-    const child = this.spawn([build.replica, ...this.args])
-    await until(`${this.name} refuses the finalized data`, () => child.exitCode !== null)
-    const reasons = ['the state of a newer Synod release', 'but this release supports']
-    assert.ok(
-      reasons.some((reason) => this.timesLogged(reason) > 0),
-      `${this.name} has stopped for another reason`,
-    )
-  }
-
-  async finalize(): Promise<void> {
-    await this.call({ type: 'finalize' })
+    super(folder, 'replica-program.ts', kind, options)
   }
 
   /** Every tenth write follows a command that is rejected. */
   async write(key: string): Promise<boolean> {
-    if (key.endsWith('0')) await this.attempt({ type: 'write', key: '' })
-    return (await this.attempt({ type: 'write', key })) !== null
-  }
-
-  async index(): Promise<number> {
-    return (await this.call({ type: 'index' })) as number
+    if (key.endsWith('0')) await this.channel.attempt({ type: 'write', key: '' })
+    return 'result' in (await this.channel.attempt({ type: 'write', key }))
   }
 
   async keys(): Promise<readonly string[]> {
-    return (await this.call({ type: 'keys' })) as readonly string[]
-  }
-
-  private settle(id: number, response: unknown): void {
-    this.pending.get(id)?.(response)
-    this.pending.delete(id)
-  }
-
-  /** Returns null if the member is down or the call failed. */
-  private async attempt(request: Request): Promise<unknown> {
-    const { serving } = this
-    if (serving === undefined) return null
-
-    const id = ++this.lastId
-    return new Promise((resolve) => {
-      this.pending.set(id, resolve)
-      serving.send([id, request], (error) => error !== null && this.settle(id, null))
-    })
-  }
-
-  /** Repeats the request until it succeeds. */
-  private async call(request: Request): Promise<unknown> {
-    let response: unknown
-    await until(`${this.name} responds to ${request.type}`, async () => {
-      this.assertAlive()
-      response = await this.attempt(request)
-      return response !== null
-    })
-    return response
+    return (await this.channel.call({ type: 'keys' })) as readonly string[]
   }
 }
 
 /** Processes that share a state machine through `replicate()`. */
 export class Replicas implements Cluster {
-  readonly members: readonly Replica[]
+  readonly members: readonly ListReplica[]
 
   constructor({ engine, signs, kind, names, folder, port }: Setup) {
     const members = Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${port + i}`]))
@@ -101,7 +39,7 @@ export class Replicas implements Cluster {
 
     this.members = keys.map(({ node, privateKey: key }) => {
       const signing = signs && { signing: { key, publicKeys } }
-      return new Replica(folder, kind, { node, members, engine, snapshotEntries, holdUpgrade: true, ...signing })
+      return new ListReplica(folder, kind, { node, members, engine, snapshotEntries, holdUpgrade: true, ...signing })
     })
   }
 
@@ -109,24 +47,9 @@ export class Replicas implements Cluster {
     await Promise.all(this.members.map(async (member) => member.finalize()))
   }
 
-  /**
-   * Finalizes the upgrade, and checks that the old release is then refused. `returning` is down meanwhile, and must
-   * learn of the finalization from its peers. `late` must find it in its own files.
-   */
   async finalize(old: Programs, current: Programs): Promise<void> {
-    const [returning, ...running] = this.members
-    const [late] = running
-    assert.ok(returning !== undefined && late !== undefined)
-
-    await returning.stop('SIGTERM')
-    await Promise.all(running.map(async (member) => member.finalize()))
-    await returning.startRefused(old)
-    await returning.start(current)
-
-    await advance([late], snapshotEntries)
-    await late.stop('SIGTERM')
-    await late.startRefused(old)
-    await late.start(current)
+    await finalizeHeld(this.members, old, current)
+    await this.members[1]?.tryGoingBack(old, current)
   }
 
   /** Also checks that no write was applied twice. */

@@ -6,7 +6,8 @@ import { createSigningKeys } from '../../packages/server/src/tls/certificates/si
 import { signersName, signingKeyName } from '../../packages/server/src/config/certificate-flags.ts'
 import type { Json } from '../../packages/server/test/conformance/transcript.ts'
 import { EtcdClient } from '../../packages/server/test/fixtures/etcd-client.ts'
-import { Member, until, type Cluster, type Setup } from './member.ts'
+import { until } from './caller.ts'
+import { Member, type Cluster, type Setup } from './member.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
 
 type Response = Readonly<Record<string, Json>>
@@ -39,7 +40,7 @@ class Server extends Member {
     ]
   }
 
-  async start(build: Programs): Promise<void> {
+  protected async launch(build: Programs): Promise<void> {
     const child = await this.run([build.server, 'start', ...this.flags], 'serves clients')
     const client = new EtcdClient(this.port)
     this.client = client

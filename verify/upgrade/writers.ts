@@ -1,26 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { until, type Member } from './member.ts'
+import { until, type Caller } from './caller.ts'
 
-const writersPerMember = 3
+const writersPerCaller = 3
 /** The usual pause is long, to leave CPU time for a member that is starting. */
 const pauseMs = { usual: 250, underLoad: 10 }
 
-/** Clients that write new keys through all members, and remember which were acknowledged. */
+/** Clients that write new keys through members and clients, and remember which were acknowledged. */
 export class Writers {
   readonly acknowledged: string[] = []
-  private readonly loops: Promise<void>[]
+  private readonly loops: Promise<void>[] = []
   private count = 0
   private pauseMs = pauseMs.usual
   private isStopped = false
 
-  constructor(members: readonly Member[]) {
-    this.loops = members.flatMap((member) => Array.from({ length: writersPerMember }, async () => this.write(member)))
+  /** Begins to write through the caller. */
+  add(caller: Caller): void {
+    for (let i = 0; i < writersPerCaller; i++) this.loops.push(this.write(caller))
   }
 
-  private async write(member: Member): Promise<void> {
+  private async write(caller: Caller): Promise<void> {
     while (!this.isStopped) {
-      const key = `written/${member.name}/${this.count++}`
-      if (await member.write(key)) this.acknowledged.push(key)
+      const key = `written/${caller.name}/${this.count++}`
+      if (await caller.write(key)) this.acknowledged.push(key)
       await sleep(this.pauseMs)
     }
   }
@@ -34,12 +35,12 @@ export class Writers {
     this.pauseMs = pauseMs.usual
   }
 
-  /** Waits until the member has acknowledged another write. */
-  async progressAt(member: Member): Promise<void> {
+  /** Waits until the caller has acknowledged another write. */
+  async progressAt(caller: Caller): Promise<void> {
     const before = this.acknowledged.length
-    await until(`${member.name} acknowledges a write`, () => {
-      member.assertAlive()
-      return this.acknowledged.slice(before).some((key) => key.startsWith(`written/${member.name}/`))
+    await until(`${caller.name} acknowledges a write`, () => {
+      caller.assertAlive()
+      return this.acknowledged.slice(before).some((key) => key.startsWith(`written/${caller.name}/`))
     })
   }
 
