@@ -11,7 +11,7 @@ import type { Outcome, Thrown } from '../../machine/index.ts'
 const refusals = {
   'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
   'too-many-keys':
-    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention` on all members, and finalize the Synod upgrade if it is held. Smaller results let more keys fit',
+    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention` on all members, and finalize the Synod upgrade if it is held at level 1. Smaller results let more keys fit',
   expired: 'the cluster no longer remembers this client’s earlier calls',
 } as const
 

@@ -104,8 +104,8 @@ export class ExecutionChoice {
   /**
    * Whether commands must stay on every member for now, despite the option.
    *
-   * They can run on the leader only once the upgrade to this release of Synod is _finalized_, which means that the
-   * cluster has turned on the release's features. An operator can postpone that by _holding_ the upgrade. Until then:
+   * They can run on the leader only once an upgrade from Synod 0.1.0 is _finalized_, which means that the cluster has
+   * turned on the later features. An operator can postpone that by _holding_ the upgrade. Until then:
    *
    *     situation                                      result   commands
    *     commands have run, and there is no hold        true     keep running on every member
