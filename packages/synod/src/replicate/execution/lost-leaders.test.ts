@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
 import { callTimeout, noLeader, startCall } from '../../../test/fixtures/replicate/forwarded-call.ts'
+import { rulesAt } from '../../machine/log/levels.ts'
+import { readMessage } from './messages.ts'
 
 // With `execution: 'leader'`, a command may stall or crash the leader that runs it, and must not do that to one leader
 // after another. So the sender counts a leader as lost if it was replaced without refusing the call, and gives up after
@@ -28,6 +30,20 @@ test('a leader that is replaced after a slow command counts as lost, if the clus
 
   // The command may have caused the election, so b sends no refusal.
   expect(b.outbox).toEqual([])
+})
+
+test.each([
+  { level: 3, marks: [false, true] },
+  // A member of 0.2.0 could not read the marked request.
+  { level: 2, marks: [false, false] },
+])('a call is marked as suspect for its second leader only from level 3: $level', async ({ level, marks }) => {
+  const { time, a } = await startCall()
+  a.machine.rules = rulesAt(level)
+
+  a.learn({ term: 2 })
+  await time.runUntil(10)
+
+  expect(a.outbox.map((bytes) => readMessage(bytes))).toMatchObject(marks.map((isSuspect) => ({ isSuspect })))
 })
 
 test('a call that was too slow is rejected, with its time and the limit', async () => {
