@@ -24,17 +24,16 @@ interface Simulation {
 }
 
 function withWrongReplay(machine: SalesMachine, simulation?: Simulation): SalesMachine {
-  return overlay(machine, {
-    open(options) {
-      const storage = machine.open(options)
-      const recorder = recorderOf(storage)!
-      const replay: typeof recorder.replay = (writes, inputs) => {
-        recorder.replay(writes.replace('right', 'wrong'), inputs)
-        if (simulation !== undefined) queueMicrotask(() => (simulation.fault = undefined))
-      }
-      return Object.assign(storage, { writeRecorder: { ...recorder, replay } })
-    },
-  })
+  const open: SalesMachine['open'] = (options) => {
+    const storage = machine.open(options)
+    const recorder = recorderOf(storage)!
+    const replay: typeof recorder.replay = (writes, inputs) => {
+      recorder.replay(writes.replace('right', 'wrong'), inputs)
+      if (simulation !== undefined) queueMicrotask(() => (simulation.fault = undefined))
+    }
+    return Object.assign(storage, { writeRecorder: { ...recorder, replay } })
+  }
+  return overlay(machine, { open })
 }
 
 test.each(kinds)('a member whose replay differs answers nothing, and stops, with $kind', async ({ machine }) => {

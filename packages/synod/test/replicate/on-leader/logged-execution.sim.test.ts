@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { collections, versioned } from '../../../src/api/index.ts'
+import type { Replica } from '../../../src/replicate/replica.ts'
 import { simulateReplicas } from '../../../src/testing/replicas/simulate-replicas.ts'
 import { createIdPool, salesInTables, salesSchema, withoutFaults } from '../../fixtures/replicate/sales-deployment.ts'
 
@@ -110,7 +111,8 @@ test('the log records when a deployment turns the option on and off, even if no 
       await replicas.replica('c').read()
       await replicas.sleep(2000)
 
-      const recorded = Array.from(replicas['replicas'].values(), (replica) => replica.machine.state.execution)
+      const running: ReadonlyMap<string, Replica> = replicas['replicas']
+      const recorded = Array.from(running.values(), (replica) => replica.machine.state.execution)
       expect(recorded).toEqual([execution, execution, execution])
     }
   })
