@@ -1,7 +1,10 @@
-import type { Milliseconds, NodeId, Term, TimerName } from '../core/index.ts'
-import type { MemberCore } from './member-core.ts'
+import type { EngineStatus, Milliseconds, NodeId, Ports, Term, TimerName } from '../core/index.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'status'>
+interface Core {
+  readonly ports: Pick<Ports, 'clock' | 'random'>
+  readonly options: { readonly electionTimeout: Milliseconds }
+  readonly status: Pick<EngineStatus, 'leader' | 'term'>
+}
 
 /**
  * A leader may announce that its host program is about to block it, for example with a slow command. Its silence is

@@ -71,6 +71,25 @@ test('a silent connection is closed', async () => {
   expect(a.warnings).toEqual([])
 })
 
+test('connections stay open for as long as the member expects silence', async () => {
+  const peer = new RawPeer()
+  const a = await start('a', { b: await peer.listen() }, { tick: 5, unacknowledgedTicksMax: 4, silentTicksMax: 4 })
+  // The transport asks once per tick for each connection that it would otherwise close.
+  let questions = 0
+  a.recorder.expectsSilence = () => ++questions > 0
+
+  const socket = await dial(a.port)
+  socket.write(greeting())
+  await readHandshakeAnswer(socket)
+  // A socket notices that it was closed only while it reads.
+  socket.resume()
+  await sendWhenConnected(a, 'b', 'urgent', text('heartbeat'))
+  await eventually(() => expect(questions).toBeGreaterThan(100))
+
+  expect(socket.destroyed).toBe(false)
+  expect(a.recorder.connections).toHaveLength(1)
+})
+
 test('an impossible receipt closes the connection', async () => {
   const peer = new RawPeer()
   const a = await start('a', { b: await peer.listen() })

@@ -135,6 +135,16 @@ describe.each(['raft', 'multi-paxos'] as const)('on %s', (engine) => {
   })
 })
 
+test('a slow call behind a quick one runs once, although both wait longer than the request timeout', async () => {
+  await simulate({ members: ['a'] }, async ({ replicas, runs }) => {
+    const { commands } = replicas.replica('a')
+
+    await Promise.all([commands.count('quick'), commands.work(['slow', slow])])
+
+    expect(runs).toEqual(['slow'])
+  })
+})
+
 test('slow calls from several members at once are all applied', async () => {
   await simulate({}, async ({ replicas, failures }) => {
     const calls = ['a', 'b', 'c'].map(async (member) => replicas.replica(member).commands.work([member, slow]))
