@@ -105,7 +105,7 @@ export class RollingUpgrade {
     const { cluster, builds } = this
     if (cluster.finalize === undefined) return
 
-    await this.writers.underLoad(async () => cluster.finalize?.(builds.old, builds.current))
+    await cluster.finalize(builds.old, builds.current)
     await this.check('the upgrade is finalized, and the old release refuses the data')
   }
 
