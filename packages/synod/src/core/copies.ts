@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { isInstance } from './realms.ts'
 
 /**
  * Makes `instanceof` accept the instances that any copy of Synod has created of this class. Call it in a static block
@@ -23,10 +24,20 @@ export function recognizeInAllCopies(recognized: { readonly prototype: object },
     if (this !== recognized) return Function.prototype[Symbol.hasInstance].call(this, value)
     if (typeof value !== 'object' || value === null) return false
 
-    const prototype = Reflect.getPrototypeOf(value)
-    return prototype !== null && brand in prototype
+    return inheritsBrand(value, brand)
   }
   Object.defineProperty(recognized, Symbol.hasInstance, { value: hasInstance })
+}
+
+function inheritsBrand(value: object, brand: symbol): boolean {
+  try {
+    const prototype = Reflect.getPrototypeOf(value)
+    return prototype !== null && brand in prototype
+  } catch (error) {
+    // A command may throw anything, even a revoked proxy, which has no prototype to read.
+    if (isInstance(error, TypeError)) return false
+    throw error
+  }
 }
 
 /** Returns the `WeakMap` with this name, which all copies of Synod share. */
