@@ -33,7 +33,7 @@ export const modules: Readonly<Record<string, readonly string[]>> = {
     'replicate',
     'simulator',
   ],
-  'replicate-campaign': ['core', 'machine', 'assembly', 'sqlite', 'simulator', 'testing'],
+  'replicate-campaign': ['core', 'machine', 'assembly', 'replicate', 'sqlite', 'simulator', 'testing'],
   lab: [
     'core',
     'chain',

@@ -1,39 +1,54 @@
-import { choose, type RandomState } from '../core/index.ts'
-import { Draws } from '../simulator/index.ts'
+import { choose, seeded, type RandomState } from '../core/index.ts'
+import { hashOf } from '../machine/index.ts'
+import { Draws, within } from '../simulator/index.ts'
 import type { Checks } from './checks.ts'
 import type { Edition } from './ledger-commands.ts'
-import { ledgerStorages, type LedgerMachine } from './ledger-machines.ts'
+import { convertedToCollections, onCollections, onImmutableState, onSqlite } from './ledger-machines.ts'
+import type { LedgerMachine } from './ledger-machines.ts'
 import type { Plan } from './plan.ts'
+
+/** The time of a slow command, in milliseconds. The election timeout is 150. */
+const slowMs = { min: 400, max: 1200 }
+/** Enough for each slow command. It is low because followers may wait this long for a leader that is cut off. */
+export const commandTimeLimit = 2000
 
 /** Makes the code for each deployment. The members start with round 0, and get each later round one after another. */
 export class Builds {
-  readonly lastRound: number = 2
+  readonly lastRound: number
   /** While this is set, the schemas refuse some inputs that they have accepted before. */
   refusesSomeInputs = true
   private readonly plan: Plan
   private readonly checks: Checks
+  private readonly blockMember: (milliseconds: number) => void
   private readonly stream: RandomState
   /** The IDs of the requests that a leader has run. */
   private readonly executed = new Set<string>()
   private count = 0
   private executions = 0
 
-  constructor(plan: Plan, checks: Checks) {
+  /** `blockMember` blocks the member that is running a command. */
+  constructor(plan: Plan, checks: Checks, blockMember: (milliseconds: number) => void) {
     this.plan = plan
     this.checks = checks
+    this.blockMember = blockMember
     this.stream = new Draws(plan.seed).for('inputs')
+    this.lastRound = plan.change === 'option' ? 3 : 2
   }
 
   next(round: number): LedgerMachine {
-    return ledgerStorages[this.plan.storage].build(this.editionOf(round))
-  }
+    const build = this.plan.storage === 'sqlite' ? onSqlite : onCollections
 
-  private editionOf(round: number): Edition {
     switch (this.plan.change) {
       case 'code':
-        return this.uniqueCode(round < 2 ? 1 : 2)
+        return build(this.uniqueCode(round < 2 ? 1 : 2))
       case 'option':
-        return this.deterministicCode(round === 1 ? 'leader' : 'all')
+        return build(this.deterministicCode(round % 2 === 0 ? 'all' : 'leader'))
+      case 'adoption':
+        return build(round === 2 ? this.uniqueCode(1) : this.deterministicCode(round === 0 ? 'all' : 'leader'))
+      case 'conversion': {
+        const immutable = onImmutableState(this.deterministicCode('all'))
+        return round === 0 ? immutable : convertedToCollections(this.uniqueCode(2), immutable)
+      }
     }
   }
 
@@ -49,7 +64,17 @@ export class Builds {
     }
 
     const hasExtra = version === 2 || this.count % 2 === 0
-    return { name, version, execution: 'leader', hasExtra, nextMark, acceptsInput: this.acceptsInput }
+    // The migration drops the table, so all builds of version 2 must lack it.
+    const hasExtraTable = version === 1 && this.count % 3 === 0
+    return {
+      ...this.deterministicCode('leader'),
+      name,
+      version,
+      hasExtra,
+      hasExtraTable,
+      catchesOverflows: true,
+      nextMark,
+    }
   }
 
   /** Code that may run on every member. */
@@ -59,10 +84,15 @@ export class Builds {
       version: 1,
       execution,
       hasExtra: true,
+      hasExtraTable: false,
+      // On every member, only collections behave alike wherever a write is interrupted.
+      catchesOverflows: this.plan.storage === 'collections',
       nextMark: (_, { random }) => String(random()),
-      acceptsInput: this.acceptsInput,
+      block: (id) => {
+        // On every member, a slow command would also delay each replay, and leave the run little time for anything else.
+        if (execution === 'leader') this.blockMember(within(seeded(hashOf(0, id)), slowMs.min, slowMs.max))
+      },
+      acceptsInput: () => !this.refusesSomeInputs || choose(this.stream, 8) > 0,
     }
   }
-
-  private readonly acceptsInput = (): boolean => !this.refusesSomeInputs || choose(this.stream, 8) > 0
 }

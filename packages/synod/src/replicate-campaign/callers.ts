@@ -3,7 +3,12 @@ import { purposefulFailure, type CommandName, type Entry } from './ledger-comman
 import type { Request, Response } from './ledger-history.ts'
 import { pause, type Trial } from './trial.ts'
 
-const commandMix: readonly CommandName[] = ['append', 'append', 'append', 'plan', 'extra', 'look', 'fail']
+const usualMix: readonly CommandName[] = ['append', 'append', 'append', 'plan', 'extra', 'look', 'fail']
+const mixWithOverflows: readonly CommandName[] = [...usualMix, 'rewrite', 'rewrite', 'overflow']
+/** One call in this many is slow, if the plan has slow commands. Each stops all others for a while. */
+const callsPerSlowCall = 100
+/** The errors of a stack overflow that a command has thrown, and of one that it has caught in a SQL statement. */
+const overflowMessages = /^(Maximum call stack size exceeded|the stack overflowed inside a statement)/
 
 /** Calls one random command after another on this member, until `signal` is aborted. */
 export async function keepCalling(trial: Trial, member: string, signal: AbortSignal): Promise<void> {
@@ -11,11 +16,19 @@ export async function keepCalling(trial: Trial, member: string, signal: AbortSig
 
   while (!signal.aborted) {
     await pause(trial, 150)
-    const request = history.begin(commandMix[replicas.choose(commandMix.length)] ?? 'append')
+    const request = history.begin(drawCommand(trial))
 
     if (replicas.choose(4) > 0) await callImpatiently(trial, member, request, {})
     else await callTwice(trial, member, request)
   }
+}
+
+function drawCommand({ plan, replicas }: Trial): CommandName {
+  if (plan.hasSlowCommands && replicas.choose(callsPerSlowCall) === 0)
+    return replicas.choose(2) === 0 ? 'slow' : 'planSlow'
+
+  const mix = plan.hasOverflows ? mixWithOverflows : usualMix
+  return mix[replicas.choose(mix.length)] ?? 'append'
 }
 
 /** The calls share a key, or are one call of a client. */
@@ -45,12 +58,20 @@ export async function expectSuccess(trial: Trial, member: string): Promise<void>
 }
 
 /** Makes one call, and records its response. */
-async function call(trial: Trial, member: string, request: Request, options: object): Promise<Response> {
+export async function call(trial: Trial, member: string, request: Request, options: object): Promise<Response> {
   const { calls } = trial.replicas.replica(member)
 
   const response = await responseTo(calls.command(request.name, { id: request.id }, options, 'member'))
   trial.history.responded(request, response)
+  countOverflows(trial, request, response)
   return response
+}
+
+function countOverflows({ plan, checks }: Trial, { name }: Request, response: Response): void {
+  const hasCaught = name === 'rewrite' && plan.storage === 'collections'
+  if (hasCaught && response.type === 'outcome') checks.count('commands that went on after stack overflows')
+  if (response.type === 'rejected' && response.code === 'thrown')
+    checks.count('commands that a stack overflow rejected')
 }
 
 async function responseTo(result: Promise<unknown>): Promise<Response> {
@@ -61,7 +82,7 @@ async function responseTo(result: Promise<unknown>): Promise<Response> {
     if (!(error instanceof Rejected)) throw error
 
     const { detail } = error
-    if (detail.code !== 'thrown') return { type: 'rejected', code: detail.code }
+    if (detail.code !== 'thrown' || overflowMessages.test(error.message)) return { type: 'rejected', code: detail.code }
 
     if (error.message !== purposefulFailure) throw error
     return { type: 'outcome', entry: detail.data as Entry }

@@ -7,11 +7,15 @@ import { runPlan } from './run.ts'
 // Method: run the campaign of `synod simulate replicate` once for each kind of plan, from seeds that change with every
 // commit. So these tests demand only what holds for every seed.
 
+/** Five members and slow commands make a run longer, so only one kind has them. */
+const short = { members: 3, hasSlowCommands: false } as const
+
 const kinds: readonly Partial<Plan>[] = [
-  { engine: 'raft', storage: 'collections', change: 'code' },
-  { engine: 'multi-paxos', storage: 'sqlite', change: 'code' },
-  { storage: 'collections', change: 'option' },
-  { storage: 'sqlite', change: 'option' },
+  { ...short, change: 'code', storage: 'sqlite', hasOverflows: true, keepsLog: false },
+  { ...short, change: 'option', keepsLog: false },
+  { ...short, change: 'adoption', storage: 'collections', keepsLog: true, hasJoin: true },
+  { ...short, change: 'conversion' },
+  { change: 'code', storage: 'collections', members: 5, hasSlowCommands: true },
 ]
 
 /** Returns the first plan of this kind from the test's seed on, so that the command can repeat it by its seed. */
@@ -29,4 +33,15 @@ test.each(kinds)('a fresh seed violates no guarantee: %j', async (kind) => {
 
   expect(failure, `npx synod simulate replicate --seed ${plan.seed}`).toBeUndefined()
   expect(checks.inForce).toContain('a call gets the outcome of its command')
+})
+
+test('a seed gives the same run again, although its stack overflows at other points', async () => {
+  const plan = freshPlan({ ...short, change: 'code', storage: 'collections', hasOverflows: true })
+
+  // The first run has made the compiler optimize the code, which changes the sizes of its stack frames.
+  const first = await runPlan(plan)
+  const second = await runPlan(plan)
+
+  expect(first.failure, `npx synod simulate replicate --seed ${plan.seed}`).toBeUndefined()
+  expect(second).toEqual(first)
 })

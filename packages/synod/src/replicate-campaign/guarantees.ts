@@ -13,6 +13,8 @@ export const guarantees = [
   'each effect is performed',
   'a subscriber gets each event once',
   'calls succeed after the faults',
+  'a backup restores the state that it was taken from',
+  'without faults, slow commands and timers are applied',
   'all members keep running, with the same state',
 ] as const
 
@@ -20,12 +22,17 @@ export type Guarantee = (typeof guarantees)[number]
 
 /** Situations that some runs should reach. The report counts each, so that a campaign that has lost one shows a zero. */
 export const coverageGoals = [
+  'backups that were restored',
   'calls with an outcome',
   'calls that were rejected',
   'calls with an unknown outcome',
   'commands that ran again',
+  'commands that a stack overflow rejected',
+  'commands that went on after stack overflows',
   'deployments',
+  'members that joined',
   'reads',
+  'slow commands and timers that were applied',
 ] as const
 
 export type CoverageGoal = (typeof coverageGoals)[number]

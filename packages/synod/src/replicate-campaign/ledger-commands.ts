@@ -4,7 +4,11 @@
  *
  * @module
  */
-import type { CommandContext, InputSchema } from '../machine/index.ts'
+import { seeded } from '../core/index.ts'
+import { hashOf, type CommandContext, type InputSchema } from '../machine/index.ts'
+import { shuffled } from '../simulator/index.ts'
+import { noteWriteOf, noteWritesOf, type NoteWrite } from './notes.ts'
+import { overflowIn, retryAtStackLimit } from './stack-limit.ts'
 
 export interface Entry {
   /** Counts from 1. Place 0 stands for the empty ledger. */
@@ -19,10 +23,31 @@ export interface Entry {
 
 export const beginning: Entry = { place: 0, id: '', mark: '', after: '' }
 
-export type CommandName = 'append' | 'plan' | 'extra' | 'look' | 'fail'
+export type CommandName =
+  /** Adds an entry. */
+  | 'append'
+  /** The same, but only some builds have it. */
+  | 'extra'
+  /** Also sets a timer that adds another entry. */
+  | 'plan'
+  /** Blocks its member for several election timeouts, and adds an entry. */
+  | 'slow'
+  /** Like `plan`, with a timer that is slow. */
+  | 'planSlow'
+  /** Writes notes while it catches stack overflows, and adds an entry. SQLite rejects it for that. */
+  | 'rewrite'
+  /** Only returns the last entry. */
+  | 'look'
+  /** Does some of the work of `plan` and `rewrite`, and throws at a random point. */
+  | 'fail'
+  /** Does the work of `plan`, and writes notes until the stack overflows. */
+  | 'overflow'
 
 /** The message of the error that `fail` throws. */
 export const purposefulFailure = 'failed on purpose'
+
+/** With few frames to spare, the first write overflows early on. With many, a later one does at its deepest call. */
+const headroomFramesMax = 100
 
 interface Input {
   readonly id: string
@@ -36,7 +61,13 @@ export interface Edition {
   readonly execution: 'leader' | 'all'
   /** Whether it has the command `extra`. A leader without it refuses that call. */
   readonly hasExtra: boolean
+  /** Whether its collections have one more table, which the other builds of its version lack. */
+  readonly hasExtraTable: boolean
+  /** Whether `rewrite` provokes stack overflows. Otherwise it only writes. */
+  readonly catchesOverflows: boolean
   readonly nextMark: (id: string, context: Context) => string
+  /** Spends the time of a slow request. */
+  readonly block: (id: string) => void
   /** Its schema asks this for each input, also on the leader. */
   readonly acceptsInput: () => boolean
 }
@@ -47,30 +78,38 @@ type Context = CommandContext<Entry, Entry>
 export interface Access<State> {
   readonly last: (state: State) => Entry
   readonly insert: (state: State, entry: Entry) => void
+  readonly writeNote: (state: State, write: NoteWrite) => void
 }
+
+export type Command<State> = (state: State, input: Input, context: Context) => Entry
 
 /** The part of a machine's definition that does not depend on its storage. */
 interface Declarations<State> {
-  readonly execution: Edition['execution']
-  readonly commands: Readonly<Record<string, (state: State, input: Input, context: Context) => Entry>>
+  readonly commands: Readonly<Record<string, Command<State>>>
   readonly inputs: Readonly<Record<string, InputSchema<unknown, Input>>>
-  readonly rollout?: {
-    readonly from: number
-    readonly to: number
-    readonly commands: Readonly<Record<string, boolean>>
-  }
 }
 
 export function timerIdOf(id: string): string {
   return `timer of ${id}`
 }
 
-/**
- * The commands of a build. `append` adds an entry, `plan` also sets a timer that adds another, `fail` does the same and
- * then throws, and `look` only returns the last entry.
- */
-export function declarationsOf<State>({ last, insert }: Access<State>, edition: Edition): Declarations<State> {
-  function append(state: State, { id }: Input, context: Context): Entry {
+export function declarationsOf<State>(access: Access<State>, edition: Edition): Declarations<State> {
+  const validate = (value: unknown) =>
+    edition.acceptsInput() ? { value: value as Input } : { issues: [{ message: 'not now' }] }
+  const validateLater = async (value: unknown) => validate(value)
+
+  const commands = commandsOf(access, edition)
+  return {
+    commands: { ...commands, [edition.name]: commands.look, ...(edition.hasExtra && { extra: commands.append }) },
+    inputs: { append: { '~standard': { validate } }, plan: { '~standard': { validate: validateLater } } },
+  }
+}
+
+function commandsOf<State>(
+  { last, insert, writeNote }: Access<State>,
+  edition: Edition,
+): Record<Exclude<CommandName, 'extra'>, Command<State>> {
+  const append: Command<State> = (state, { id }, context) => {
     const previous = last(state)
     const entry = { place: previous.place + 1, id, mark: edition.nextMark(id, context), after: previous.mark }
 
@@ -80,28 +119,44 @@ export function declarationsOf<State>({ last, insert }: Access<State>, edition: 
     return entry
   }
 
-  function plan(state: State, request: Input, context: Context): Entry {
-    const id = timerIdOf(request.id)
-    context.schedule(id, context.now + 300 * context.random(), ['append', { id }])
-    return append(state, request, context)
-  }
-
-  function fail(state: State, request: Input, context: Context): never {
-    const data = last(state)
-    plan(state, request, context)
-    throw Object.assign(new Error(purposefulFailure), { data })
-  }
-
-  const validate = (value: unknown) =>
-    edition.acceptsInput() ? { value: value as Input } : { issues: [{ message: 'not now' }] }
-  const validateLater = async (value: unknown) => validate(value)
-
-  const look = (state: State): Entry => last(state)
+  const appendWithTimer =
+    (name: CommandName): Command<State> =>
+    (state, input, context) => {
+      const id = timerIdOf(input.id)
+      context.schedule(id, context.now + 300 * context.random(), [name, { id }])
+      return append(state, input, context)
+    }
+  const plan = appendWithTimer('append')
 
   return {
-    execution: edition.execution,
-    commands: { append, plan, fail, look, [edition.name]: look, ...(edition.hasExtra && { extra: append }) },
-    inputs: { append: { '~standard': { validate } }, plan: { '~standard': { validate: validateLater } } },
-    ...(edition.version === 2 && { rollout: { from: 1, to: 2, commands: {} } }),
+    append,
+    plan,
+    planSlow: appendWithTimer('slow'),
+    look: (state) => last(state),
+    slow(state, input, context) {
+      edition.block(input.id)
+      return append(state, input, context)
+    },
+    rewrite(state, input, context) {
+      for (const write of noteWritesOf(input.id)) {
+        if (edition.catchesOverflows) retryAtStackLimit(() => writeNote(state, write))
+        else writeNote(state, write)
+      }
+      return append(state, input, context)
+    },
+    fail(state, input, context) {
+      const data = last(state)
+      const noteSteps = noteWritesOf(input.id).map((write) => () => writeNote(state, write))
+      const steps = shuffled(seeded(hashOf(0, input.id)), [() => plan(state, input, context), ...noteSteps])
+
+      const stepCount = Math.floor(context.random() * (steps.length + 1))
+      for (const step of steps.slice(0, stepCount)) step()
+      throw Object.assign(new Error(purposefulFailure), { data })
+    },
+    overflow(state, input, context) {
+      plan(state, input, context)
+      const headroom = Math.floor(context.random() * headroomFramesMax)
+      return overflowIn(headroom, (level) => writeNote(state, noteWriteOf(input.id, level)))
+    },
   }
 }

@@ -100,12 +100,12 @@ export class LedgerHistory {
     const hasTimerFired = ledger.has(timerIdOf(id))
     const details = (): string => JSON.stringify({ ...request, applied, hasTimerFired })
 
-    const writes = name !== 'look' && name !== 'fail'
+    const writes = name !== 'look' && name !== 'fail' && name !== 'overflow'
     const isRejected = !writes || responses.every(({ type }) => type === 'rejected')
     if (isRejected)
       checks.demand('a rejected command leaves no trace', applied === undefined && !hasTimerFired, details)
 
-    const hasTimer = name === 'plan' && applied !== undefined
+    const hasTimer = (name === 'plan' || name === 'planSlow') && applied !== undefined
     checks.demand('a timer fires if its command was applied', hasTimerFired === hasTimer, details)
 
     const outcomes = responses.flatMap((response) => (response.type === 'outcome' ? response.entry : []))

@@ -1,16 +1,20 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Guarantee } from './guarantees.ts'
 import type { Entry } from './ledger-commands.ts'
-import { ignoreFailure, pause, type Trial } from './trial.ts'
+import { reader } from './ledger-machines.ts'
+import { expectedNotes } from './notes.ts'
+import { ignoreFailure, pause, type Replicas, type Trial } from './trial.ts'
 
 /** Reads the last entry on random members, locally or linearizably, until `signal` is aborted. */
 export async function keepReading(trial: Trial, signal: AbortSignal): Promise<void> {
-  const { replicas, history, storage, checks } = trial
+  const { replicas, history, checks } = trial
 
   while (!signal.aborted) {
     await pause(trial, 50)
     const { floor } = history
     const isLocal = replicas.choose(2) === 0
 
-    const read = replicas.replica().read(storage.lastOf, { consistency: isLocal ? 'local' : 'linearizable' })
+    const read = replicas.replica().read(reader.lastOf, { consistency: isLocal ? 'local' : 'linearizable' })
     const entry = await read.catch(ignoreFailure)
     if (entry === undefined) continue
 
@@ -21,6 +25,55 @@ export async function keepReading(trial: Trial, signal: AbortSignal): Promise<vo
     const details = (): string => `a read has missed entry ${floor}`
     checks.demand('calls and reads see everything that was seen before', entry.place >= floor, details)
   }
+}
+
+/** Checks the notes of random members, until `signal` is aborted. A restart would repair the damage that this looks for. */
+export async function keepCheckingNotes(trial: Trial, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await pause(trial, 200)
+    await checkNotesOf(trial, trial.replicas.replica()).catch(ignoreFailure)
+  }
+}
+
+export async function checkNotesOf(trial: Trial, replica: ReturnType<Replicas['replica']>): Promise<void> {
+  const difference = await replica.read(differenceOfNotes, { consistency: 'local' })
+  trial.checks.demand('a rejected command leaves no trace', difference === undefined, () => difference ?? '')
+}
+
+/** Describes how the notes of a state differ from what its ledger says. Returns undefined if they do not. */
+function differenceOfNotes(state: unknown): string | undefined {
+  const actual = reader.notesOf(state)
+  const expected = expectedNotes(reader.entriesOf(state))
+  if (isDeepStrictEqual(actual, expected)) return undefined
+
+  return (
+    `the notes differ from the ${expected.size} that the ledger's commands have written: the table has the size ` +
+    `${actual.size}, lists ${actual.listed.length} rows, and finds ${actual.found.length}`
+  )
+}
+
+/** Backs up random members, and restores each backup that reports success, until `signal` is aborted. */
+export async function keepBackingUp(trial: Trial, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await pause(trial, 2000)
+    await backUpAndRestore(trial).catch(ignoreFailure)
+  }
+}
+
+export async function backUpAndRestore({ replicas, backups, builds, history, checks }: Trial): Promise<void> {
+  const guarantee: Guarantee = 'a backup restores the state that it was taken from'
+  const { floor } = history
+  await replicas.replica().backup('latest')
+
+  backups.restore('latest', builds.next(builds.lastRound), (state) => {
+    const last = reader.lastOf(state)
+    history.saw('a backup', last)
+    checks.demand(guarantee, last.place >= floor, () => `a backup lacks entry ${floor}`)
+
+    const difference = differenceOfNotes(state)
+    checks.demand(guarantee, difference === undefined, () => difference ?? '')
+  })
+  checks.count('backups that were restored')
 }
 
 /** Waits until the cluster serves, and returns the position from which a subscriber gets all events. */

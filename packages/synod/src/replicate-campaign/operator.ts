@@ -1,15 +1,57 @@
 import { ignoreFailure, pause, type Trial } from './trial.ts'
 
-/** Deploys each round of builds, and takes the leader away in between. */
+const joiningName = 'new'
+const steadyReads = 8
+
+/** Deploys each round of builds, takes the leader away in between, and may then add a member. */
 export async function operate(trial: Trial): Promise<void> {
-  const { replicas, builds } = trial
+  const { plan, replicas, builds } = trial
 
   for (let round = 1; round <= builds.lastRound; round++) {
+    const changesOldCommands = plan.change === 'adoption' && round === 2
+    if (changesOldCommands) await Promise.all(replicas.members.map(async (member) => untilSteady(trial, member)))
+
     await rollOut(trial, round)
     await pause(trial, 1000)
     cutAllPower(trial, round)
   }
+
+  if (plan.hasJoin) await addMember(trial)
   await replicas.sleep(1000)
+}
+
+/**
+ * Waits until one process of the member has served for a while. The manual lets commands change only in the deployment
+ * after the one that turns on `execution: 'leader'`, and that one has not ended before each member has run with it.
+ */
+async function untilSteady({ replicas }: Trial, member: string): Promise<void> {
+  let process = replicas.replica(member)
+  let reads = 0
+
+  while (reads < steadyReads) {
+    await replicas.sleep(100)
+    const hasServed = await process.read(() => true).catch(ignoreFailure)
+    reads = hasServed === true ? reads + 1 : 0
+    if (reads === 0) process = replicas.replica(member)
+  }
+}
+
+/** Adds a voter or a learner, and starts it with an empty disk and the newest code. */
+async function addMember(trial: Trial): Promise<void> {
+  const { replicas, builds } = trial
+  const votes = replicas.choose(2) === 0
+
+  // A call may fail although it has added the member, so the result is looked up.
+  let id: string | undefined
+  while (id === undefined) {
+    await pause(trial, 200)
+    await replicas.replica().addMember(joiningName, `${joiningName}:7000`, { votes }).catch(ignoreFailure)
+    id = replicas.idOfAdded(joiningName)
+  }
+
+  trial.noteFault(id, `joins as a ${votes ? 'voter' : 'learner'}`)
+  trial.checks.count('members that joined')
+  replicas.join(id, builds.next(builds.lastRound))
 }
 
 /** Restarts one member after another with new code. */

@@ -1,5 +1,5 @@
 import { engineNames, faultModels, type EngineName } from '../assembly/names/index.ts'
-import { Draws, pick } from '../simulator/index.ts'
+import { chance, Draws, pick } from '../simulator/index.ts'
 import { hasNodeSqlite } from '../sqlite/node-sqlite.ts'
 
 /** What one seed of the campaign does. The seed also determines the calls and the faults. */
@@ -8,7 +8,14 @@ export interface Plan {
   readonly engine: EngineName
   readonly storage: 'collections' | 'sqlite'
   /** What the deployments change. `Builds` makes their code. */
-  readonly change: 'code' | 'option'
+  readonly change: 'code' | 'option' | 'adoption' | 'conversion'
+  readonly members: 3 | 5
+  /** Whether members keep their log as in production. Otherwise they replace it with snapshots all the time. */
+  readonly keepsLog: boolean
+  /** Whether a member joins after the last deployment. */
+  readonly hasJoin: boolean
+  readonly hasOverflows: boolean
+  readonly hasSlowCommands: boolean
 }
 
 /** A Byzantine engine cannot run commands on the leader. */
@@ -16,19 +23,39 @@ const engines = engineNames.filter((name) => !faultModels[name].isByzantine)
 
 const changeTexts: Readonly<Record<Plan['change'], string>> = {
   code: 'each deployment brings other code',
-  option: "deployments turn `execution: 'leader'` on and off",
+  option: "`execution: 'leader'` is turned on, off and on again",
+  adoption: "`execution: 'leader'` is turned on, and then the code changes",
+  conversion: "an immutable state becomes collections with `execution: 'leader'`",
 }
 
 /** On a Node.js that cannot run `sqlite()`, the seeds that would use it use collections. */
 export function planOf(seed: number): Plan {
   const stream = new Draws(seed).for('plan')
   const engine = pick(stream, engines)
-  const storage = pick(stream, ['collections', 'sqlite'] as const)
-  const change = pick(stream, ['code', 'code', 'option'] as const)
+  const change = pick(stream, ['code', 'code', 'option', 'adoption', 'conversion'] as const)
+  const wantsSqlite = chance(stream, 0.4) && change !== 'conversion'
+  const hasSlowCommands = chance(stream, 0.35)
 
-  return { seed, engine, storage: hasNodeSqlite() ? storage : 'collections', change }
+  return {
+    seed,
+    engine,
+    storage: wantsSqlite && hasNodeSqlite() ? 'sqlite' : 'collections',
+    change,
+    // With five members, a slow command can block two leaders while the others go on.
+    members: chance(stream, hasSlowCommands ? 0.7 : 0.1) ? 5 : 3,
+    // After an adoption, a member that joins must not replay the commands that ran on every member.
+    keepsLog: chance(stream, change === 'adoption' ? 0.8 : 0.1),
+    hasJoin: chance(stream, change === 'adoption' ? 0.8 : 0.25),
+    hasOverflows: chance(stream, 0.5),
+    hasSlowCommands,
+  }
 }
 
-export function planText({ engine, storage, change }: Plan): string {
-  return `${storage} on ${engine}; ${changeTexts[change]}`
+export function planText(plan: Plan): string {
+  const parts = [`${plan.storage} on ${plan.members} members of ${plan.engine}`, changeTexts[plan.change]]
+  if (plan.keepsLog) parts.push('a long log')
+  if (plan.hasJoin) parts.push('a member joins')
+  if (plan.hasOverflows) parts.push('stack overflows')
+  if (plan.hasSlowCommands) parts.push('slow commands')
+  return parts.join('; ')
 }

@@ -1,11 +1,11 @@
 import { isError } from '../core/index.ts'
 import { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
-import { Builds } from './builds.ts'
+import { Backups } from './backups.ts'
+import { Builds, commandTimeLimit } from './builds.ts'
 import { Checks } from './checks.ts'
 import { Violation } from './guarantees.ts'
 import type { Entry } from './ledger-commands.ts'
 import { LedgerHistory } from './ledger-history.ts'
-import { ledgerStorages } from './ledger-machines.ts'
 import type { Plan } from './plan.ts'
 import { playScenario } from './scenario.ts'
 import type { Replicas } from './trial.ts'
@@ -28,11 +28,14 @@ export interface Failure {
   readonly details: string
 }
 
+const memberNames = ['a', 'b', 'c', 'd', 'e']
+
 /** Runs a plan. It never yields to the event loop, so it calls `beat` now and then, to show that it does not hang. */
 export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
   const checks = new Checks()
   const history = new LedgerHistory(checks)
-  const builds = new Builds(plan, checks)
+  const builds = new Builds(plan, checks, (milliseconds) => replicas.block(milliseconds))
+  const backups = new Backups()
   const timeline: string[] = []
   let faults = 0
 
@@ -50,12 +53,16 @@ export async function runPlan(plan: Plan, beat?: () => void): Promise<Run> {
     {
       machine: builds.next(0),
       engine: plan.engine,
+      members: memberNames.slice(0, plan.members),
+      commandTimeLimit,
+      keepsLog: plan.keepsLog,
+      writeBackup: backups.write,
       perform: (effect: Entry, { id }) => history.performed(id, effect),
       observer: { disturbed: noteFault, warned: note },
     },
     plan.seed,
   )
-  const trial = { plan, replicas, storage: ledgerStorages[plan.storage], builds, history, checks, noteFault }
+  const trial = { plan, replicas, backups, builds, history, checks, noteFault }
 
   let failure: Failure | undefined
   try {

@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { expectSuccess, keepCalling } from './callers.ts'
 import type { Entry } from './ledger-commands.ts'
-import { firstPosition, keepReading, subscribe } from './observers.ts'
+import { reader } from './ledger-machines.ts'
+import { backUpAndRestore, checkNotesOf, firstPosition, keepBackingUp } from './observers.ts'
+import { keepCheckingNotes, keepReading, subscribe } from './observers.ts'
 import { operate } from './operator.ts'
+import { checkSlowCommands } from './slow-commands.ts'
 import type { Trial } from './trial.ts'
 
-const callersPerMember = 3
+const callersPerMember = { 3: 3, 5: 2 }
 /** How long the cluster may take to finish its timers, events and effects once the faults have ended. */
 const settlingMs = 20_000
 
@@ -37,38 +40,46 @@ async function loadWithFaults(trial: Trial): Promise<void> {
     await replicas.heal()
   }
   const callers = replicas.members.flatMap((member) =>
-    Array.from({ length: callersPerMember }, async () => keepCalling(trial, member, load.signal)),
+    Array.from({ length: callersPerMember[trial.plan.members] }, async () => keepCalling(trial, member, load.signal)),
   )
-  await Promise.all([operateAndHeal(), keepReading(trial, load.signal), ...callers])
+  const observers = [keepReading, keepCheckingNotes, keepBackingUp].map(async (observe) => observe(trial, load.signal))
+  await Promise.all([operateAndHeal(), ...observers, ...callers])
 }
 
 async function checkAfterFaults(trial: Trial): Promise<void> {
-  const { replicas, builds, history, storage, checks } = trial
+  const { replicas, builds, history, checks } = trial
 
   builds.refusesSomeInputs = false
   for (const member of replicas.members) await expectSuccess(trial, member)
 
+  if (trial.plan.hasSlowCommands) {
+    await settledLedger(trial)
+    await checkSlowCommands(trial)
+  }
+
+  await backUpAndRestore(trial)
   const ledger = await settledLedger(trial)
   history.check(ledger)
 
   for (const member of replicas.members) {
-    const own = await replicas.replica(member).read(storage.entriesOf)
+    const own = await replicas.replica(member).read(reader.entriesOf)
     const isSame = isDeepStrictEqual(own, ledger)
     checks.demand('all members keep running, with the same state', isSame, () => `${member} has another ledger`)
+    await checkNotesOf(trial, replicas.replica(member))
   }
 }
 
 /** Returns the ledger once it has stopped growing, and its events and effects have arrived. */
-async function settledLedger(trial: Trial): Promise<Entry[]> {
-  const { replicas, history, storage } = trial
-  let ledger: Entry[] = []
+async function settledLedger(trial: Trial): Promise<readonly Entry[]> {
+  const { replicas, history } = trial
+  let ledger: readonly Entry[] = []
 
   for (let waited = 0; waited < settlingMs; waited += 1000) {
     await retryFailedTimers(trial)
     await replicas.sleep(1000)
 
     const lengthBefore = ledger.length
-    ledger = await replicas.replica().read(storage.entriesOf)
+    ledger = await replicas.replica().read(reader.entriesOf)
     const hasEffects = replicas.replica().metrics().waitingEffects > 0
     if (ledger.length === lengthBefore && history.events.length >= ledger.length && !hasEffects) break
   }

@@ -1,10 +1,10 @@
 import { Rejected, Unknown } from '../core/index.ts'
 import type { SimulatedReplicas } from '../testing/replicas/simulated-replicas.ts'
+import type { Backups } from './backups.ts'
 import type { Builds } from './builds.ts'
 import type { Checks } from './checks.ts'
 import type { Entry } from './ledger-commands.ts'
 import type { LedgerHistory } from './ledger-history.ts'
-import type { LedgerStorage } from './ledger-machines.ts'
 import type { Plan } from './plan.ts'
 
 export type Replicas = SimulatedReplicas<unknown, unknown, unknown, unknown, Entry>
@@ -13,7 +13,7 @@ export type Replicas = SimulatedReplicas<unknown, unknown, unknown, unknown, Ent
 export interface Trial {
   readonly plan: Plan
   readonly replicas: Replicas
-  readonly storage: LedgerStorage
+  readonly backups: Backups
   readonly builds: Builds
   readonly history: LedgerHistory
   readonly checks: Checks

@@ -1,5 +1,6 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import type { EffectOf, Machine, StorageMachine } from '../../machine/index.ts'
+import type { WriteBackup } from '../../replicate/backup/live-backup.ts'
 import type { Perform } from '../../replicate/leader/effects.ts'
 import type { SystemLimits } from '../../machine/index.ts'
 
@@ -30,6 +31,10 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly holding?: ReadonlySet<string>
   /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
+  /** @internal Whether members take snapshots and discard their log as rarely as in production. */
+  readonly keepsLog?: boolean
+  /** @internal Stores the backups that the scenario takes. */
+  readonly writeBackup?: WriteBackup
   /** @internal Is told of each random fault, and of each warning or error that a replica logs. */
   readonly observer?: {
     readonly disturbed: (member: string, fault: string) => void

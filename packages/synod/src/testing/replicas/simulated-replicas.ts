@@ -1,6 +1,8 @@
+import type { MemberIdentity } from '../../assembly/index.ts'
 import { defaultEngine, faultModels } from '../../assembly/names/index.ts'
 import {
   choose,
+  membersOf,
   present,
   random,
   readSwitch,
@@ -12,12 +14,13 @@ import {
   type RandomState,
 } from '../../core/index.ts'
 import { MachineCode, type Machine, type StorageMachine } from '../../machine/index.ts'
-import { writeContact } from '../../member/index.ts'
+import { defaultMemberOptions, writeContact, type MemberOptions } from '../../member/index.ts'
 import { nodeModules, wrapPlatform } from '../../replicate/ambient/platform-wrappers.ts'
 import { defaultTimeout } from '../../replicate/execution/abandonment.ts'
 import type { MachineMember } from '../../replicate/local-member.ts'
 import type { MemberHost } from '../../replicate/member-host.ts'
 import type { MachineApi } from '../../machine/index.ts'
+import { nameIn } from '../../replicate/names.ts'
 import { Replica } from '../../replicate/replica.ts'
 import { Replicated } from '../../replicate/replicated.ts'
 import { drawBottlenecks, Draws, VirtualSignatures, World } from '../../simulator/index.ts'
@@ -81,6 +84,9 @@ export class SimulatedReplicas<
   /** If that bug is an exception from the state machine's `apply`, the exception, for its stack trace. */
   private faultCause: Error | undefined
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
+  private readonly initialMembers: readonly NodeId[]
+  /** The same list as `members`, which `join` extends. */
+  private readonly allMembers: NodeId[]
   private readonly world: World<MachineMember>
   private readonly clock: ScenarioClock
   /** The date and time that each member sees, which `skewClock` can make wrong. */
@@ -108,7 +114,9 @@ export class SimulatedReplicas<
     this.options = options
     // Make `Temporal.Now` and the random functions of `crypto` deterministic inside commands, as `replicate` does.
     wrapPlatform(nodeModules())
-    this.members = options.members ?? ['a', 'b', 'c']
+    this.initialMembers = options.members ?? ['a', 'b', 'c']
+    this.allMembers = [...this.initialMembers]
+    this.members = this.allMembers
 
     this.world = new World({
       ...slowLinksAndDisks,
@@ -150,22 +158,15 @@ export class SimulatedReplicas<
     // Free the storage of the member's previous incarnation.
     this.replicas.get(self)?.machine.close()
 
-    // A contact normally holds a member's name and addresses. The simulated network needs no addresses.
-    const contacts = this.members.map((name) => [name, writeContact({ name })])
-    const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
-    // Any cluster ID will do, as long as all members have the same.
-    const identity = { self, cluster: '00000000000000c1', membership, diskId }
-
     const replica = new Replica({
       engine,
       ports,
       code: new MachineCode(checkedMachine),
-      // Small limits make even a short run take snapshots. Quick retries overlap with their first attempts.
-      settings: { ...smallMemberOptions, ...quickRetries, ...identity },
+      settings: { ...this.memberOptions, ...this.identityOf(self), diskId },
       timing: isByzantine ? byzantineTiming : crashFaultTiming,
       // A Byzantine engine signs and hashes its messages.
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
-      description: { name: self, clientUrls: [] },
+      description: { name: nameIn(self), clientUrls: [] },
       host: this.hostOf(self, ports),
       perform,
       holdUpgrade: this.options.holding?.has(self),
@@ -184,6 +185,22 @@ export class SimulatedReplicas<
     this.replicas.set(self, replica)
     this.handles.set(self, this.handleOf(self, replica))
     return replica.member
+  }
+
+  /** Small limits make even a short run take snapshots. Quick retries overlap with their first attempts. */
+  private get memberOptions(): Partial<MemberOptions> {
+    const snapshots = this.options.keepsLog === true && { snapshots: defaultMemberOptions.snapshots }
+    return { ...smallMemberOptions, ...quickRetries, ...snapshots }
+  }
+
+  private identityOf(self: NodeId): MemberIdentity {
+    // Any cluster ID will do, as long as all members have the same.
+    const cluster = '00000000000000c1'
+    // A contact normally holds a member's name and addresses. The simulated network needs no addresses.
+    const contacts = Object.fromEntries(this.initialMembers.map((name) => [name, writeContact({ name })]))
+
+    if (!this.initialMembers.includes(self)) return { self, cluster, introducers: contacts }
+    return { self, cluster, membership: simpleMembership(this.initialMembers, contacts) }
   }
 
   /** Returns the code that the member is to run, wrapped in checks that find nondeterminism and similar bugs. */
@@ -252,9 +269,11 @@ export class SimulatedReplicas<
   /** Wraps a replica in the object that `replicate` would return. A simulation has no server and no statistics. */
   private handleOf(self: NodeId, replica: Replica): Replicated<State, Command, Result, Api> {
     const { world } = this
+    const { writeBackup } = this.options
     const { life } = world.node(self)
     return new Replicated(replica, {
       scheme: 'http',
+      ...(writeBackup && { writeBackup }),
       counters: () => ({ leaderChanges: 0, journalBytes: 0, journalSyncs: 0, journalSyncSeconds: 0 }),
       stop: async (graceMs) => {
         // Ask the member to stop. If it crashes meanwhile, it never calls back, so also wait for the replica to close.
@@ -340,7 +359,10 @@ export class SimulatedReplicas<
     else this.world.kill(member)
     // Tell the replica, so that its pending calls fail. Only a member that stops by itself has a halt reason.
     const haltReason = undefined
-    this.replicas.get(member)?.stopped(haltReason)
+    const replica = this.replicas.get(member)
+    replica?.stopped(haltReason)
+    // A local read may be waiting for a replay that will never end.
+    replica?.member.replay.stop()
   }
 
   /** Restarts a member. Does nothing if it is running. */
@@ -362,6 +384,19 @@ export class SimulatedReplicas<
     this.deployedMachines.set(member, machine)
     this.crash(member, false)
     this.start(member)
+  }
+
+  /** @internal Returns the ID that `addMember` has given to this name, once a running member knows it as committed. */
+  idOfAdded(name: string): NodeId | undefined {
+    const ids = this.runningReplicas().flatMap(([, { member }]) => membersOf(member.status.committedMembership))
+    return ids.find((id) => nameIn(id) === name)
+  }
+
+  /** @internal Starts an added member on a new computer with an empty disk. It appears in `members` under its ID. */
+  join(id: NodeId, machine: AnyMachineCode): void {
+    this.allMembers.push(id)
+    this.world.add(id)
+    this.deploy(id, machine)
   }
 
   /**
