@@ -9,8 +9,8 @@ export interface OrmChecks {
   /** Whether the checks apply. A command that runs on every member is checked only if all of them check it. */
   isEnabled(): boolean
   /**
-   * The writes that the running command has built but not used yet. Each builder maps to a description such as
-   * `insert into "orders"`. Undefined for a query.
+   * The writes that the running command has built but not used yet, each with the error that rejects the command for it.
+   * Do not reword those errors: they become stored outcomes. Undefined for a query.
    */
   readonly unusedWrites?: Map<object, string>
 }
@@ -18,14 +18,18 @@ export interface OrmChecks {
 /** The checks of each database that the user's code gets. The storage registers them, and an adapter looks them up. */
 export const ormChecksOf: WeakMap<Pick<ReadonlyDatabase, 'prepare'>, OrmChecks> = sharedWeakMap('ormChecks')
 
-/** Throws if a command has left a write unused. Do not reword the error: it becomes the command's stored outcome. */
+/**
+ * While a command runs, this maps `globalThis` to its checks. A builder of Kysely belongs to no database, so it can find
+ * them only here.
+ */
+export const runningCommandChecks: WeakMap<typeof globalThis, OrmChecks> = sharedWeakMap('runningCommandChecks')
+
+/** Throws if a command has left a write unused. */
 export function checkWritesUsed(unusedWrites: ReadonlyMap<object, string>): void {
   if (unusedWrites.size === 0) return
 
-  const [first] = unusedWrites.values()
-  throw new TypeError(
-    `the command has built a Drizzle statement (${first}) but has not run it: end it with run(), all() or get()`,
-  )
+  const [firstError] = unusedWrites.values()
+  throw new TypeError(firstError)
 }
 
 /** Calls `work`, a nested transaction. If it throws, its unused writes are forgotten: they would be undone anyway. */

@@ -18,7 +18,13 @@ import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { checkNotEdited, fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
-import { checkWritesUsed, forgetWritesOnError, ormChecksOf } from './orm-checks.ts'
+import {
+  checkWritesUsed,
+  forgetWritesOnError,
+  ormChecksOf,
+  runningCommandChecks,
+  type OrmChecks,
+} from './orm-checks.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 import { totalOf } from './checksums/change-checksum.ts'
@@ -102,8 +108,12 @@ export class SqliteStorage<Command, Result, Effect>
    * would compute a different result.
    */
   private refusal: string | undefined
-  /** The Drizzle writes that the running command has built but not used yet. */
+  /** The writes of Drizzle and Kysely that the running command has built but not used yet. */
   private readonly unusedWrites = new Map<object, string>()
+  private readonly commandChecks: OrmChecks = {
+    isEnabled: () => this.rules.cluster.ormChecks || this.isRun,
+    unusedWrites: this.unusedWrites,
+  }
   /** The running command's nested transactions that are open, or whose beginning or end has thrown. */
   private unfinishedTransactions = 0
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -138,8 +148,7 @@ export class SqliteStorage<Command, Result, Effect>
     // An ORM's adapter looks up here which columns the running code expects, but the current schema still lacks.
     for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pendingColumns.get(this.schemaVersion))
 
-    const isCommandChecked = (): boolean => this.rules.cluster.ormChecks || this.isRun
-    ormChecksOf.set(this.writer, { isEnabled: isCommandChecked, unusedWrites: this.unusedWrites })
+    ormChecksOf.set(this.writer, this.commandChecks)
     ormChecksOf.set(this.state, { isEnabled: () => true })
   }
 
@@ -354,10 +363,12 @@ export class SqliteStorage<Command, Result, Effect>
     this.inputs = inputs
     this.lastTime = inputs.now
     if (this.unusedWrites.size > 0) this.unusedWrites.clear()
+    runningCommandChecks.set(globalThis, this.commandChecks)
 
     try {
       return work()
     } finally {
+      runningCommandChecks.delete(globalThis)
       this.inputs = undefined
       this.refusal = undefined
       this.unfinishedTransactions = 0

@@ -41,7 +41,7 @@ const levels = [
   // 3: release 0.3.0.
   [
     'loggedExecution', // The log says where commands run. While that is the leader, no member runs one from the log.
-    'ormChecks', // A command fails if it drops a Drizzle write, or if a Kysely plugin would change its rows.
+    'ormChecks', // A command fails if it drops an ORM's write, or if a Kysely plugin would change its rows.
     'reverseAsText', // A command's `range` reads text such as 'false' in `reverse` as what it says.
     'emptyBlobs', // A command binds every empty array as an empty blob, also on a Node.js that binds some as NULL.
     'checkedRuns', // A run carries its change to the row checksum, with which every member checks its replay.

@@ -40,7 +40,11 @@ function track(write: SQLWrapper, verb: string, table: unknown, checks: OrmCheck
   const { unusedWrites } = checks
   if (unusedWrites === undefined || !checks.isEnabled()) return
 
-  unusedWrites.set(write, `${verb} "${getTableName(table as Table)}"`)
+  const statement = `${verb} "${getTableName(table as Table)}"`
+  unusedWrites.set(
+    write,
+    `the command has built a Drizzle statement (${statement}) but has not run it: end it with run(), all() or get()`,
+  )
   afterCall(write, 'getSQL', () => unusedWrites.delete(write))
 }
 

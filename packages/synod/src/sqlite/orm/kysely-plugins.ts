@@ -9,29 +9,14 @@ import { sharedWeakMap } from '../../core/index.ts'
 /** The plugins with which each statement was compiled. Kysely keeps them in a private field of the builder. */
 const pluginsOf: WeakMap<CompiledQuery, readonly KyselyPlugin[]> = sharedWeakMap('kyselyPlugins')
 
-/** The methods of an executor that return another executor. */
-const derivingMethods = [
-  'withPlugin',
-  'withPlugins',
-  'withPluginAtFront',
-  'withoutPlugins',
-  'withConnectionProvider',
-] as const
-
-/** Makes an executor, and all that are derived from it, note the plugins of each statement that they compile. */
-export function notePlugins(executor: QueryExecutor): QueryExecutor {
+/** Makes an executor note the plugins of each statement that it compiles. */
+export function notePlugins(executor: QueryExecutor): void {
   const compileQuery = executor.compileQuery.bind(executor)
   executor.compileQuery = <Row>(node: RootOperationNode, queryId: CompiledQuery['queryId']) => {
     const query = compileQuery<Row>(node, queryId)
     if (executor.plugins.length > 0) pluginsOf.set(query, executor.plugins)
     return query
   }
-
-  for (const name of derivingMethods) {
-    const derive: (argument: never) => QueryExecutor = executor[name].bind(executor)
-    executor[name] = (argument?: unknown) => notePlugins(derive(argument as never))
-  }
-  return executor
 }
 
 /**

@@ -117,3 +117,14 @@ test('at level 2, a command skips the plugin as in release 0.2.0', () => {
 
   expect(perform(store, (db) => execute(db, camelCase.selectNoFrom(isBlocked)))).toEqual([{ is_blocked: 1 }])
 })
+
+test.each([builder, builder.withPlugin(new DeduplicateJoinsPlugin())])(
+  "a write with Kysely's own execute() rejects the command",
+  (given) => {
+    const store = open()
+
+    const command = (): unknown => perform(store, () => void given.insertInto('t').values({ v: 'a' }).execute())
+
+    expect(command).toThrow("the command has called Kysely's own execute()")
+  },
+)

@@ -2,9 +2,9 @@
 import { Kysely, SqliteAdapter, SqliteIntrospector, SqliteQueryCompiler } from 'kysely'
 import type { Compilable, CompiledQuery, DatabaseConnection, DatabaseMetadataOptions, Driver } from 'kysely'
 import type { DeleteResult, InsertResult, QueryResult, Simplify, TableMetadata, UpdateResult } from 'kysely'
-import type { UnknownRow } from 'kysely'
+import type { DeleteQueryNode, InsertQueryNode, QueryExecutor, UnknownRow, UpdateQueryNode } from 'kysely'
 import type { ReadonlyDatabase } from '../database.ts'
-import { ormChecksOf } from '../orm-checks.ts'
+import { ormChecksOf, runningCommandChecks } from '../orm-checks.ts'
 import { checkPlugins, notePlugins } from './kysely-plugins.ts'
 import { statementOf } from './statements.ts'
 
@@ -48,8 +48,49 @@ export function kysely<Tables>(member?: {
       createQueryCompiler: () => new SqliteQueryCompiler(),
     },
   })
-  notePlugins(builder.getExecutor())
+  addChecks(builder.getExecutor())
   return builder
+}
+
+/** The methods of an executor that return another executor. */
+const derivingMethods = [
+  'withPlugin',
+  'withPlugins',
+  'withPluginAtFront',
+  'withoutPlugins',
+  'withConnectionProvider',
+] as const
+
+/** Adds Synod's checks to an executor, and to all that are derived from it. */
+function addChecks(executor: QueryExecutor): QueryExecutor {
+  notePlugins(executor)
+  refuseAsyncWrites(executor)
+
+  for (const name of derivingMethods) {
+    const derive: (argument: never) => QueryExecutor = executor[name].bind(executor)
+    executor[name] = (argument?: unknown) => addChecks(derive(argument as never))
+  }
+  return executor
+}
+
+/**
+ * Asynchronous code that is moved into a command may lose only its `await`, and keep Kysely's own `execute()`. An error
+ * would end up in a promise that nobody looks at, so such a write rejects the command when that returns.
+ */
+function refuseAsyncWrites(executor: QueryExecutor): void {
+  const executeQuery = executor.executeQuery.bind(executor)
+  executor.executeQuery = async (...parameters) => {
+    const [compiled] = parameters
+    const checks = runningCommandChecks.get(globalThis)
+    if (checks?.isEnabled() !== true || !isWrite(compiled.query)) return executeQuery(...parameters)
+
+    checks.unusedWrites?.set(
+      compiled,
+      "the command has called Kysely's own execute(), which is asynchronous: pass the statement to `execute` of synod/kysely",
+    )
+    // A rejection of this promise would be unhandled, and end the process.
+    return new Promise(() => undefined)
+  }
 }
 
 /**
@@ -69,10 +110,12 @@ export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compil
   return rows
 }
 
+function isWrite(query: CompiledQuery['query']): query is InsertQueryNode | UpdateQueryNode | DeleteQueryNode {
+  return query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'
+}
+
 function returnsRows(query: CompiledQuery['query']): boolean {
-  const isWrite =
-    query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'
-  return !isWrite || query.returning !== undefined
+  return !isWrite(query) || query.returning !== undefined
 }
 
 function runQuery(db: Pick<ReadonlyDatabase, 'prepare'>, { sql, parameters, query }: CompiledQuery): unknown[] {
