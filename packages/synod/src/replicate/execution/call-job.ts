@@ -2,6 +2,7 @@ import { Rejected, type Failure, type NodeId } from '../../core/index.ts'
 import type { CommandOperation } from '../../machine/index.ts'
 import { tooSlow } from './abandonment.ts'
 import type { Job, JobOperation, Turn } from './job.ts'
+import type { Overruns } from './overruns.ts'
 
 /** A member may send the same call to the leader several times. Each time is one attempt. */
 export interface Attempt {
@@ -19,6 +20,7 @@ export interface Attempt {
 /** The object that keeps track of the leader's call jobs. The `Intake` implements this. */
 export interface CallOwner {
   readonly commandTimeLimit: number
+  readonly overruns: Overruns
   /** Forgets the job of this command, which has been applied or dropped. */
   finished(command: CommandOperation): void
   /** Tells the attempt's origin that the attempt will never be applied. */
@@ -37,8 +39,6 @@ export class CallJob implements Job {
   private readonly command: CommandOperation
   private readonly attempts: Attempt[]
   private hasStalled = false
-  /** The call's error, once its command has exceeded the time limit. */
-  private overrun: Rejected | undefined
 
   constructor(owner: CallOwner, first: Attempt) {
     this.until = first.until
@@ -66,8 +66,9 @@ export class CallJob implements Job {
     const hasRunBefore = !state.isNew(command) || uncommitted.hasRunOf(command)
     if (hasRunBefore) return { type: 'repeat', command }
 
-    if (this.overrun !== undefined) {
-      this.refuseAttempts(this.overrun)
+    const overrun = this.owner.overruns.reasonOf(command)
+    if (overrun !== undefined) {
+      this.refuseAttempts(overrun)
       return undefined
     }
 
@@ -81,8 +82,9 @@ export class CallJob implements Job {
   }
 
   overran(tookMs: number): JobOperation {
-    this.overrun = tooSlow(tookMs, this.owner.commandTimeLimit)
-    this.refuseAttempts(this.overrun)
+    const reason = tooSlow(tookMs, this.owner.commandTimeLimit)
+    this.owner.overruns.add(this.command, reason, this.until)
+    this.refuseAttempts(reason)
 
     // The peers may have closed their connections meanwhile, so that the refusals are lost. They are therefore sent
     // again when this operation lands, which needs the connections.
@@ -105,7 +107,7 @@ export class CallJob implements Job {
     // counts the leaders that never responded, and abandons the command before it can stall many more.
     if (this.hasStalled && reason.detail.code === 'no-leader') return
 
-    this.refuseAttempts(this.overrun ?? reason)
+    this.refuseAttempts(this.owner.overruns.reasonOf(this.command) ?? reason)
   }
 
   private refuseAttempts(reason: Rejected): void {

@@ -8,6 +8,7 @@ import { CallMap } from './call-map.ts'
 import { checkedCommand, type CheckContext } from './code-check.ts'
 import { notLeading, type Executor } from './executor.ts'
 import { writeRefusal, type Refusal, type Request, type Requests } from './messages.ts'
+import { Overruns } from './overruns.ts'
 
 interface IntakeParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'enter' | 'sendToPeer'>
@@ -37,6 +38,7 @@ export class Intake implements CallOwner {
   /** Delivers the refusals of the leader's own calls, which need no message. */
   readonly ownCallRefused: Signal<Refusal> = new Signal()
   readonly commandTimeLimit: number
+  readonly overruns: Overruns
   private readonly parts: IntakeParts
   /** The buffer in which refusals are encoded. */
   private readonly out = new Writer(256)
@@ -49,6 +51,7 @@ export class Intake implements CallOwner {
 
   constructor(parts: IntakeParts) {
     this.parts = parts
+    this.overruns = new Overruns(parts.member.now)
     this.commandTimeLimit = parts.commandTimeLimit
     parts.signals.statusChanged.on(() => this.noteLeadership())
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { callTimeout, noLeader, startCall } from '../../../test/fixtures/replicate/forwarded-call.ts'
+import { callTimeout, command, noLeader, startCall } from '../../../test/fixtures/replicate/forwarded-call.ts'
 import { rulesAt } from '../../machine/log/levels.ts'
+import type { Turn } from './job.ts'
 import { readMessage } from './messages.ts'
 
 // With `execution: 'leader'`, a command may stall or crash the leader that runs it, and must not do that to one leader
@@ -56,6 +57,31 @@ test('a call that was too slow is rejected, with its time and the limit', async 
 
   const message = expect.stringContaining('took 2500 ms, but `commandTimeLimit` is 2000 ms')
   expect(responses).toMatchObject([{ name: 'Rejected', detail: { code: 'too-slow' }, message }])
+})
+
+const client = { id: 'c1', sequence: 7, lowest: 7, since: 0 }
+
+test.each([
+  { sender: 'its member', first: command, again: command },
+  {
+    sender: 'a client, through another member,',
+    first: { ...command, client },
+    again: { ...command, session: 2, client },
+  },
+])('a call that was too slow does not run again when $sender repeats it', async ({ first, again }) => {
+  const { b } = await startCall()
+  const attempt = { origin: 'a', attempt: 1, until: callTimeout, isSuspect: false }
+  b.intake.accept({ ...attempt, command: first })
+  b.jobs[0]?.overran(2500)
+  b.jobs[0]?.applied()
+
+  b.intake.accept({ ...attempt, attempt: 2, command: again })
+  const speculation = { runCall: () => 'a run' }
+  const turn = { state: { isNew: () => true }, uncommitted: { hasRunOf: () => false }, speculation }
+  const operation = b.jobs[1]?.start(turn as unknown as Turn)
+
+  expect(operation).toBeUndefined()
+  expect(readMessage(b.outbox[1]!)).toMatchObject({ attempt: 2, reason: { detail: { code: 'too-slow' } } })
 })
 
 test('a call that was too slow has an unknown outcome if another leader has it too', async () => {
