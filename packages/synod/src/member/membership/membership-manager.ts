@@ -118,7 +118,11 @@ export class MembershipManager {
       core.halt({ code, message: `${message} (reported by member ${by}): ${advice}` })
     } else if (code === 'lost-disk') {
       const lost = `member ${self} has lost its disk (member ${by} knows it with a different disk)`
-      core.halt({ code, message: `${lost}: remove it and add it again` })
+      // A member that has taken part in a cluster has data, which may be all that is left of that cluster.
+      const warning = this.isNew
+        ? ''
+        : '. But if the other members have started again with empty directories, keep this one, and bring theirs back'
+      core.halt({ code, message: `${lost}: remove it and add it again${warning}` })
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Index } from '../../core/index.ts'
-import type { ReplicatedMachine } from '../../machine/index.ts'
+import type { ReplicatedMachine, WayOfExecution } from '../../machine/index.ts'
 import type { LocalMember } from '../local-member.ts'
 import { peersRespondToCompare } from './comparison-requests.ts'
 import type { Hints } from './hints.ts'
@@ -104,7 +104,7 @@ export class DivergedHalt {
    */
   haltForDifference(difference: Difference, tally: Tally | undefined, isUnproven: boolean): void {
     const { member, machine, guard, quarantine, hints } = this.parts
-    const message = differenceMessage(difference) + hints.text()
+    const message = differenceMessage(difference, machine.state.execution) + hints.text()
 
     const hasChangedInRestart = tally?.logged === 'different'
     const hasNeverServed = isUnproven && difference.type === 'outvoted' && !this.isUnderRepair
@@ -135,11 +135,14 @@ export class DivergedHalt {
   }
 }
 
-function differenceMessage({ type, index }: Difference): string {
+function differenceMessage({ type, index }: Difference, execution: WayOfExecution): string {
   const finding =
     type === 'outvoted'
       ? `its state at index ${index} differs from the majority’s`
       : `no majority of the members has the same state at index ${index}`
+
+  if (execution === 'leader')
+    return `${finding}: commands run on the leader, so check that migrations are deterministic`
   return (
     `${finding}: check that \`apply\` is deterministic, leaves old states unchanged, and treats the commands in the ` +
     'log as its previous version did'

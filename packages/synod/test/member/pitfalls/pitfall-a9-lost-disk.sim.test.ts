@@ -23,7 +23,28 @@ describe('a member that lost its disk', () => {
     cluster.run(1_000)
 
     expect(cluster.node(victim).halted).toMatchObject({ code: 'lost-disk' })
-    expect(cluster.node(victim).halted?.message).toContain('remove it and add it again')
+    expect(cluster.node(victim).halted?.message).toMatch(/remove it and add it again$/)
+  })
+
+  it('is told to keep its directory if that comes back after the others have formed an empty cluster', () => {
+    const cluster = new Cluster()
+    cluster.startAll()
+    cluster.puts(1, 5)
+    for (const id of nodes) cluster.kill(id)
+    const original = cluster.node('a').disk.copy()
+    for (const id of nodes) cluster.node(id).disk.wipe()
+    cluster.startAll()
+    cluster.run(2_000)
+
+    cluster.kill('a')
+    cluster.node('a').disk.revert(original)
+    cluster.start('a')
+    cluster.run(2_000)
+
+    expect(cluster.node('a').halted).toMatchObject({
+      code: 'lost-disk',
+      message: expect.stringContaining('keep this one'),
+    })
   })
 
   it('is refused after the others have restarted', () => {

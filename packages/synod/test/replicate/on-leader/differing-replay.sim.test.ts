@@ -56,7 +56,7 @@ test.each(kinds)('a member whose replay differs answers nothing, and stops, with
     const stop = await expectedStop(replicas, 'c')
     await watching
 
-    expect(stop).toMatchObject({ code: 'diverged' })
+    expect(stop).toMatchObject({ code: 'diverged', message: expect.stringContaining('commands run on the leader') })
     expect(await call).toMatchObject({ name: 'Unknown' })
     expect(shown).toEqual([])
     expect(await replicas.replica('b').queries.sales()).toEqual([expect.stringMatching(/^right/)])
