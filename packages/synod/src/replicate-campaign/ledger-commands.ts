@@ -93,14 +93,25 @@ export function timerIdOf(id: string): string {
   return `timer of ${id}`
 }
 
+/**
+ * Members exchange a checksum of their commands' source text, which a bundler rewrites. A bound function has no such
+ * text, so a seed gives the same run in the tests as in the bundled command.
+ */
+export function withoutSource<Args extends unknown[], Result>(
+  action: (...args: Args) => Result,
+): (...args: Args) => Result {
+  return action.bind(undefined)
+}
+
 export function declarationsOf<State>(access: Access<State>, edition: Edition): Declarations<State> {
   const validate = (value: unknown) =>
     edition.acceptsInput() ? { value: value as Input } : { issues: [{ message: 'not now' }] }
   const validateLater = async (value: unknown) => validate(value)
 
-  const commands = commandsOf(access, edition)
+  const common = commandsOf(access, edition)
+  const commands = { ...common, [edition.name]: common.look, ...(edition.hasExtra && { extra: common.append }) }
   return {
-    commands: { ...commands, [edition.name]: commands.look, ...(edition.hasExtra && { extra: commands.append }) },
+    commands: Object.fromEntries(Object.entries(commands).map(([name, command]) => [name, withoutSource(command)])),
     inputs: { append: { '~standard': { validate } }, plan: { '~standard': { validate: validateLater } } },
   }
 }

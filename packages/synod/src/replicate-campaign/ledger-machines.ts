@@ -7,7 +7,8 @@ import type { Tables } from '../machine/collections/table.ts'
 import { collections, reply, table, type StorageMachine } from '../machine/index.ts'
 import { versioned } from '../machine/versioned.ts'
 import { sqlite, type Database } from '../sqlite/index.ts'
-import { beginning, declarationsOf, type Access, type Command, type Edition, type Entry } from './ledger-commands.ts'
+import { beginning, declarationsOf, withoutSource } from './ledger-commands.ts'
+import type { Access, Command, Edition, Entry } from './ledger-commands.ts'
 import { expectedNotes, findNotes, type NotesView } from './notes.ts'
 
 export type LedgerMachine = StorageMachine<unknown, unknown, unknown, Entry>
@@ -81,8 +82,10 @@ export function onImmutableState(edition: Edition): LedgerMachine {
       return reply(copy, command(copy, input, context))
     }
 
-  const pureCommands = Object.fromEntries(Object.entries(commands).map(([name, command]) => [name, onCopy(command)]))
-  return versioned({ initial: (): Entry[] => [], commands: pureCommands, inputs }) as LedgerMachine
+  const pureCommands = Object.fromEntries(
+    Object.entries(commands).map(([name, command]) => [name, withoutSource(onCopy(command))]),
+  )
+  return versioned({ initial: withoutSource((): Entry[] => []), commands: pureCommands, inputs }) as LedgerMachine
 }
 
 /** Version 2 of an immutable machine. Its calls do not wait for the switch, so some are in flight when it happens. */
@@ -93,12 +96,14 @@ export function convertedToCollections(edition: Edition, previous: LedgerMachine
     version: 2,
     previous,
     rollout: { from: 1, to: 2, commands: { append: true, plan: true, rewrite: true, look: true, fail: true } },
-    migrate({ ledger, notes }, old) {
-      const entries = listReader.entriesOf(old)
-      for (const entry of entries) ledger.set(entry.place, entry)
-      for (const [key, text] of expectedNotes(entries).listed) notes.set(key, text)
-    },
+    migrate: withoutSource(copyIntoTables),
   }) as LedgerMachine
+}
+
+function copyIntoTables({ ledger, notes }: Rows, old: unknown): undefined {
+  const entries = listReader.entriesOf(old)
+  for (const entry of entries) ledger.set(entry.place, entry)
+  for (const [key, text] of expectedNotes(entries).listed) notes.set(key, text)
 }
 
 // SQLite
