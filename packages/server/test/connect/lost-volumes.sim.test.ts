@@ -88,21 +88,24 @@ test('a running client survives a restart, but is denied by a new cluster', asyn
   })
 })
 
-test('a query that waits while the new cluster forms gets no result from it', async () => {
-  await withShop({ data: 'first' }, async (cluster, world) => {
-    const running = connectToShop()
-    await running.commands.place('tea')
+test.each(['linearizable', 'local'] as const)(
+  'a %s query gets no result while the new cluster forms',
+  async (consistency) => {
+    await withShop({ data: 'first' }, async (cluster, world) => {
+      const running = connectToShop()
+      await running.commands.place('tea')
 
-    // A new cluster needs all of its members. Meanwhile the query reaches one, which cannot know its lineage yet.
-    const reconnect = world.inject('partition', 'c')
-    cluster.redeploy({ data: 'second' })
-    const waiting = running.queries.count().catch((error: unknown) => error)
-    await sleep(5000)
-    reconnect()
+      // A new cluster needs all of its members. Meanwhile the query reaches one, which cannot know its lineage yet.
+      const reconnect = world.inject('partition', 'c')
+      cluster.redeploy({ data: 'second' })
+      const waiting = running.queries.count(undefined, { consistency }).catch((error: unknown) => error)
+      await sleep(5000)
+      reconnect()
 
-    expect(await waiting).toMatchObject(refusal)
-  })
-})
+      expect(await waiting).toMatchObject(refusal)
+    })
+  },
+)
 
 test('a command in flight is unknown, and is not repeated in the new cluster', async () => {
   await withShop({ data: 'first' }, async (cluster, world) => {

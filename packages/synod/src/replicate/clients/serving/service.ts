@@ -56,8 +56,21 @@ export interface Service {
   vouch(request: VouchRequest, question: string, signal: AbortSignal): Promise<string>
 }
 
+const noState = Symbol('the member has no state yet')
+
 /** Creates the `Service` of a member, which all its client connections share. */
 export function createService({ cluster, replica, calls, admin, witness }: ServiceParts): Service {
+  const linearizableQuery = (name: string, input: unknown, step: QueryStep): Promise<unknown> =>
+    calls.query(name, input, { consistency: 'linearizable' }, 'client', step)
+
+  // A member that has no state yet cannot tell its client which cluster it belongs to. Its empty state might be taken
+  // for that of a cluster that has lost its disks, so the query waits until the member serves.
+  const localQuery = async (name: string, input: unknown, step: QueryStep): Promise<unknown> => {
+    const stepIfUsed: QueryStep = (run) => (replica.machine.state.isUnused ? noState : step(run))
+    const result = await calls.query(name, input, { consistency: 'local' }, 'client', stepIfUsed)
+    return result === noState ? linearizableQuery(name, input, step) : result
+  }
+
   return {
     cluster,
     electionTimeout: Math.ceil(replica.local.electionTimeout),
@@ -76,8 +89,7 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
       const options = { key, client, remote: caller, isRetry } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
     },
-    query: (name, input, isLocal, step) =>
-      calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
+    query: (name, input, isLocal, step) => (isLocal ? localQuery : linearizableQuery)(name, input, step),
     position: () => replica.subscriptions.start(),
     // The second argument is the decoder for events. This one leaves them encoded.
     subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (encodedEvent) => encodedEvent),
