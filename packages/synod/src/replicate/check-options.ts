@@ -75,7 +75,8 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
   for (const name of ['members', 'machine'])
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
   for (const name of ['holdUpgrade', 'acceptRevertedMajority'])
-    if (typeof (options[name] ?? false) !== 'boolean') throw new TypeError(`${name} must be true or false`)
+    if (typeof (options[name] ?? false) !== 'boolean')
+      throw new TypeError(`${name} must be true or false, not ${shown(options[name])}`)
   // This throws for text that means neither true nor false.
   readSwitch('join', options['join'])
 
@@ -99,11 +100,16 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
   for (const name of positiveNumbers) {
     const value = options[name]
     if (value !== undefined && !(typeof value === 'number' && value > 0))
-      throw new TypeError(`${name} must be a positive number, not ${JSON.stringify(value)}`)
+      throw new TypeError(`${name} must be a positive number, not ${shown(value)}`)
   }
 
   if (options['commandTimeLimit'] === Infinity)
     throw new TypeError('commandTimeLimit must be finite, or a command that never ends would stall the cluster forever')
+}
+
+/** Writes a value for an error message. JSON would turn NaN, as from an unset environment variable, into null. */
+function shown(value: unknown): string {
+  return typeof value === 'number' ? String(value) : JSON.stringify(value)
 }
 
 /**
@@ -147,7 +153,7 @@ function checkVersions(versions: unknown): void {
 
 function checkPriority(engine: EngineName, priority = 0): void {
   if (!Number.isInteger(priority) || priority < 0 || priority > 1000)
-    throw new TypeError(`leaderPriority must be an integer from 0 to 1000, not ${JSON.stringify(priority)}`)
+    throw new TypeError(`leaderPriority must be an integer from 0 to 1000, not ${shown(priority)}`)
   if (priority > 0 && faultModels[engine].isByzantine)
     throw new TypeError(
       `leaderPriority: ${engine} rotates leadership, so that a faulty member cannot claim it: remove the option`,

@@ -348,6 +348,8 @@ export class SqliteStorage<Command, Result, Effect>
       const { apply } = present(definition, 'commands are applied only in a supported version')
 
       const result = apply(this.writer, command, context as CommandContext<unknown>)
+      // A builder of Drizzle looks like a promise, but the advice for a write that is not run fits better.
+      if (this.unusedWrites.has(result as object)) checkWritesUsed(this.unusedWrites)
       checkSynchronous(result, 'apply')
       this.checkNotRefused()
       this.checkNotInterrupted()

@@ -23,11 +23,11 @@ export function abandoned(wait?: { readonly waitedMs: number; readonly commandTi
   const times =
     wait === undefined
       ? ''
-      : `. It has not ended after ${Math.ceil(wait.waitedMs)} ms, and \`commandTimeLimit\` is ${wait.commandTimeLimit} ms`
+      : `. There is no outcome after ${Math.ceil(wait.waitedMs)} ms, and \`commandTimeLimit\` is ${wait.commandTimeLimit} ms`
 
   return new Unknown(
-    `${lostLeadersMax} leaders were lost while they had this command, so it is not sent again in case it blocks or ` +
-      `crashes them: it may have been applied, or may still be${times}`,
+    `${lostLeadersMax} leaders were lost while they had this command, so it is not sent again. It or another ` +
+      `command may block or crash them. It may have been applied, or may still be${times}`,
     { code: 'abandoned' },
   )
 }

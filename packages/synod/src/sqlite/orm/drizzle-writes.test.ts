@@ -94,3 +94,9 @@ test('at level 2, a command that runs on the leader is rejected', () => {
 
   expect(record).toThrow('has not run it')
 })
+
+test('a command that returns a write is told to run it', () => {
+  const store = open()
+
+  expect(() => perform(store, (db) => insert(drizzle(db), 'a'))).toThrow('end it with run(), all() or get()')
+})

@@ -195,7 +195,7 @@ test('an endless call blocks only two leaders, and the others go on', async () =
 
     const error = await errorOf(caller.commands.work(['endless', endless]))
 
-    const message = expect.stringMatching(/not ended after \d+ ms, and `commandTimeLimit` is 1500 ms/)
+    const message = expect.stringMatching(/no outcome after \d+ ms, and `commandTimeLimit` is 1500 ms/)
     expect(error).toMatchObject({ name: 'Unknown', detail: { code: 'abandoned' }, message })
     expect(runs).toHaveLength(2)
     expect(await caller.commands.work(['next', 0])).toBe(1)

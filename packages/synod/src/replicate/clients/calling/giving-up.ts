@@ -25,8 +25,9 @@ export function clientClosed(): Rejected {
 export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: number, router: Router): Rejected {
   const prefix = `timed out after ${timeout} ms`
   if (overdue.length >= overdueMax) {
-    const members = overdue.map((attempt) => attempt.link.status.member).join(' and ')
-    const reason = `members ${members} stopped responding after they were sent this call, which may be blocking them`
+    const names = new Set(overdue.map((attempt) => attempt.link.status.member))
+    const members = `${names.size === 1 ? 'member' : 'members'} ${[...names].join(' and ')}`
+    const reason = `${members} stopped responding after receiving this call, which may be the cause`
     return new Rejected(`${prefix}: ${reason}`, { code: 'unreachable' })
   }
 
