@@ -81,7 +81,10 @@ test.each([
   const operation = b.jobs[1]?.start(turn as unknown as Turn)
 
   expect(operation).toBeUndefined()
-  expect(readMessage(b.outbox[1]!)).toMatchObject({ attempt: 2, reason: { detail: { code: 'too-slow' } } })
+  expect(b.outbox.map((bytes) => readMessage(bytes)).at(-1)).toMatchObject({
+    attempt: 2,
+    reason: { detail: { code: 'too-slow' } },
+  })
 })
 
 test('a call that was too slow has an unknown outcome if another leader has it too', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { overlay } from '../../../src/core/index.ts'
+import { overlay, present } from '../../../src/core/index.ts'
 import { recorderOf } from '../../../src/machine/index.ts'
 import { simulateReplicas } from '../../../src/testing/replicas/simulate-replicas.ts'
 import { expectedStop } from '../../fixtures/replicate/expected-stop.ts'
@@ -26,7 +26,7 @@ interface Simulation {
 function withWrongReplay(machine: SalesMachine, simulation?: Simulation): SalesMachine {
   const open: SalesMachine['open'] = (options) => {
     const storage = machine.open(options)
-    const recorder = recorderOf(storage)!
+    const recorder = present(recorderOf(storage), 'the storage records writes')
     const replay: typeof recorder.replay = (writes, inputs) => {
       recorder.replay(writes.replace('right', 'wrong'), inputs)
       if (simulation !== undefined) queueMicrotask(() => (simulation.fault = undefined))
@@ -65,9 +65,9 @@ test.each(kinds)('a member whose replay differs answers nothing, and stops, with
 })
 
 test.each([
-  { ...kinds[0]!, members: ['a', 'b', 'c'], engine: 'raft' as const },
-  { ...kinds[1]!, members: ['a', 'b', 'c'], engine: 'multi-paxos' as const },
-  { ...kinds[0]!, members: ['a'], engine: 'raft' as const },
+  { kind: 'collections', machine: inTables, members: ['a', 'b', 'c'], engine: 'raft' as const },
+  { kind: 'a database', machine: inDatabase, members: ['a', 'b', 'c'], engine: 'multi-paxos' as const },
+  { kind: 'collections', machine: inTables, members: ['a'], engine: 'raft' as const },
 ])('if all of $members replay alike, the command stays applied, with $kind', async ({ machine, members, engine }) => {
   await simulateReplicas({ ...withoutFaults, machine, members, engine }, async (replicas) => {
     for (const member of members) replicas.deploy(member, withWrongReplay(machine, replicas))

@@ -45,15 +45,16 @@ test.each(['raft', 'multi-paxos'] as const)(
       const calls: Promise<unknown>[] = []
       while (replicas.replica('a').version < 2 || replicas.replica('b').version < 2) {
         for (const member of ['a', 'b']) {
-          items.push(`item${items.length}`)
-          calls.push(replicas.replica(member).commands.sell(items.at(-1)!))
+          const item = `item${items.length}`
+          items.push(item)
+          calls.push(replicas.replica(member).commands.sell(item))
         }
         await replicas.sleep(1)
       }
       await Promise.all(calls)
 
       const stored = await replicas.replica('c').queries.sales()
-      expect(stored.map((text) => text.split(' ')[0]!).toSorted()).toEqual(items.toSorted())
+      expect(stored.map((text) => text.replace(/ .*/, '')).toSorted()).toEqual(items.toSorted())
     })
   },
 )
@@ -86,7 +87,7 @@ test('a version for the leader stays there while the next one, for every member,
     migrate() {
       throw new Error('this migration has a bug')
     },
-    commands: { sell: ({ sales }, _sale: { item: string }) => void sales.set(sales.size, 'sale') },
+    commands: { sell: ({ sales }, _sale: { item: string }) => sales.set(sales.size, 'sale') },
     queries: { sales: ({ sales }) => Array.from(sales, ([, text]) => text) },
   })
 
