@@ -78,12 +78,17 @@ export class Panel {
   }
 
   private hasLineage({ status }: Link): boolean {
-    return this.firstOverview === undefined || status.lineage === this.firstOverview.lineage
+    if (this.firstOverview === undefined) return true
+
+    // Synod's members always report a generation. Another program that speaks this protocol may say nothing about its
+    // history. Refusing it would gain nothing, because it could as well claim the right lineage.
+    const describesHistory = status.generation !== undefined
+    return !describesHistory || status.lineage === this.firstOverview.lineage
   }
 
   /** Called with each status of a member, which may make its connection usable, or show that it never will be. */
   private onStatus(link: Link): void {
-    if (this.firstOverview !== undefined) refuseIfOtherLineage(link, this.firstOverview.lineage)
+    if (!this.hasLineage(link)) refuseIfOtherLineage(link, this.firstOverview?.lineage)
     this.onLinksChanged()
   }
 
