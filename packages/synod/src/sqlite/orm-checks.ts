@@ -18,11 +18,20 @@ export interface OrmChecks {
 /** The checks of each database that the user's code gets. The storage registers them, and an adapter looks them up. */
 export const ormChecksOf: WeakMap<Pick<ReadonlyDatabase, 'prepare'>, OrmChecks> = sharedWeakMap('ormChecks')
 
-/**
- * While a command runs, this maps `globalThis` to its checks. A builder of Kysely belongs to no database, so it can find
- * them only here.
- */
-export const runningCommandChecks: WeakMap<typeof globalThis, OrmChecks> = sharedWeakMap('runningCommandChecks')
+interface RunningCommand {
+  /** Undefined between commands. */
+  checks: OrmChecks | undefined
+}
+
+/** A builder of Kysely belongs to no database, so it finds the command's checks here. All copies of Synod share this. */
+export const runningCommand: RunningCommand = sharedRunningCommand()
+
+function sharedRunningCommand(): RunningCommand {
+  const shared = sharedWeakMap<object, RunningCommand>('runningCommand')
+  const running = shared.get(globalThis) ?? { checks: undefined }
+  shared.set(globalThis, running)
+  return running
+}
 
 /** Throws if a command has left a write unused. */
 export function checkWritesUsed(unusedWrites: ReadonlyMap<object, string>): void {

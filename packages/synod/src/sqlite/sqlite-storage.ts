@@ -18,13 +18,7 @@ import type { Medium } from './medium.ts'
 import { MemoryMedium } from './memory-medium.ts'
 import { checkNotEdited, fingerprintOf, initialInputs, previewOf, runMigrations } from './migrations.ts'
 import { failureOf, orFail } from './node-sqlite.ts'
-import {
-  checkWritesUsed,
-  forgetWritesOnError,
-  ormChecksOf,
-  runningCommandChecks,
-  type OrmChecks,
-} from './orm-checks.ts'
+import { checkWritesUsed, forgetWritesOnError, ormChecksOf, runningCommand, type OrmChecks } from './orm-checks.ts'
 import { pendingColumnsOf } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 import { totalOf } from './checksums/change-checksum.ts'
@@ -365,12 +359,12 @@ export class SqliteStorage<Command, Result, Effect>
     this.inputs = inputs
     this.lastTime = inputs.now
     if (this.unusedWrites.size > 0) this.unusedWrites.clear()
-    runningCommandChecks.set(globalThis, this.commandChecks)
+    runningCommand.checks = this.commandChecks
 
     try {
       return work()
     } finally {
-      runningCommandChecks.delete(globalThis)
+      runningCommand.checks = undefined
       this.inputs = undefined
       this.refusal = undefined
       this.unfinishedTransactions = 0

@@ -4,7 +4,7 @@ import type { Compilable, CompiledQuery, DatabaseConnection, DatabaseMetadataOpt
 import type { DeleteResult, InsertResult, QueryResult, Simplify, TableMetadata, UpdateResult } from 'kysely'
 import type { DeleteQueryNode, InsertQueryNode, QueryExecutor, UnknownRow, UpdateQueryNode } from 'kysely'
 import type { ReadonlyDatabase } from '../database.ts'
-import { ormChecksOf, runningCommandChecks } from '../orm-checks.ts'
+import { ormChecksOf, runningCommand } from '../orm-checks.ts'
 import { checkPlugins, notePlugins } from './kysely-plugins.ts'
 import { statementOf } from './statements.ts'
 
@@ -81,7 +81,7 @@ function refuseAsyncWrites(executor: QueryExecutor): void {
   const executeQuery = executor.executeQuery.bind(executor)
   executor.executeQuery = async (...parameters) => {
     const [compiled] = parameters
-    const checks = runningCommandChecks.get(globalThis)
+    const { checks } = runningCommand
     if (checks?.isEnabled() !== true || !isWrite(compiled.query)) return executeQuery(...parameters)
 
     checks.unusedWrites?.set(
