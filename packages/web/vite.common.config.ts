@@ -41,14 +41,24 @@ const groups = [
     ),
   },
   {
-    // The replicated store, which the log engines run.
+    // The replicated store, which the log engines run, and the picture of their logs.
     name: 'store',
     test: anyOf(
       'store/(store-run|member-settings|crash-tolerant-store)',
       'checks/(repair-invariants|forgotten-votes)',
-      'lenses/parts/(damage|state-machine|store-text)',
+      'lenses/parts/(damage|state-machine|store-text)|pictures/logs',
       'limits/budget|recording/recorder|names/index',
       'synced-records|virtual-signatures|repair-reports',
+    ),
+  },
+  {
+    // Raft, and the code that describes its runs. Their imports stay out, because those include other protocols.
+    name: 'raft-subject',
+    includeDependenciesRecursively: false,
+    test: anyOf(
+      'protocols/raft/(?!irrelevant-messages)[a-z-]+|assembly/raft',
+      'lab/raft/(raft-subject|observed-raft|commit-invariant|raft-repair-view|situations)',
+      'lenses/(raft|raft/[a-z-]+|parts/raft-damage)',
     ),
   },
 ]
