@@ -8,7 +8,7 @@ const mixWithOverflows: readonly CommandName[] = [...usualMix, 'rewrite', 'rewri
 /** One call in this many is slow, if the plan has slow commands. Each stops all others for a while. */
 const callsPerSlowCall = 100
 /** The errors of a stack overflow that a command has thrown, and of one that it has caught in a SQL statement. */
-const overflowMessages = /^(Maximum call stack size exceeded|the stack overflowed inside a statement)/
+const overflowMessages = /Maximum call stack size exceeded$|: Stack overflow$|^the stack overflowed inside a statement/
 
 /** Calls one random command after another on this member, until `signal` is aborted. */
 export async function keepCalling(trial: Trial, member: string, signal: AbortSignal): Promise<void> {

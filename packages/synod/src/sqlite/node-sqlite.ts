@@ -79,7 +79,13 @@ export function isCorruption(error: unknown): boolean {
 
 /** A stack overflow is caused by the depth of the user's code, wherever it is thrown. */
 export function isStackOverflow(error: unknown): boolean {
-  return isError(error) && error.message === 'Maximum call stack size exceeded'
+  if (!isError(error)) return false
+  const { name, message } = error
+  if (message === 'Maximum call stack size exceeded') return true
+
+  // V8 compiles a regular expression when it is used, and reports an overflow there as an error of its syntax.
+  if (name !== 'SyntaxError') return false
+  return message.endsWith(': Stack overflow') || message.endsWith(': Maximum call stack size exceeded')
 }
 
 /** Converts any error to a failure of the storage. */
