@@ -19,7 +19,7 @@ const usage = `Compares \`execution: 'leader'\` with execution on every member. 
   npm run bench -- execution [options]
 
   --only NAMES     some of ${serviceNames.join(',')} (default: all)
-  --rounds N       number of rounds, whose median is shown (default 5)
+  --rounds N       number of rounds for each of the two orders of starting the clusters (default 5)
   --seconds N      duration of each measurement on loopback (default 1)
   --round-trip MS  delay the connections between the members, and measure the latency at fixed rates for 4 s each
   --against FOLDER compare each way of execution with the same one in another clone, in which npm ci has run
@@ -52,11 +52,20 @@ interface Pair {
   readonly other: Side
 }
 
+type SideName = 'own' | 'other'
+
 interface Row {
   readonly title: string
   readonly task: Task
   readonly figureOf: (timing: Timing) => number
   readonly decimals: number
+}
+
+/** The figures of a row's rounds. */
+interface Result {
+  readonly row: Row
+  readonly own: number[]
+  readonly other: number[]
 }
 
 interface Cluster extends AsyncDisposable {
@@ -108,12 +117,13 @@ async function run({ only, rounds, seconds, roundTrip, otherProgram }: Options):
 
   const lines: string[][] = []
   for (const pair of only.flatMap((service) => pairsOf(service, otherProgram))) {
-    await using own = await startCluster(folder, pair.service, pair.own, roundTrip)
-    await using other = await startCluster(folder, pair.service, pair.other, roundTrip)
+    const results: Result[] = rows.map((row) => ({ row, own: [], other: [] }))
 
-    for (const cluster of [own, other]) await cluster.measure({ role: 'leader', load: warmUp })
+    // Even with equal code, the cluster that starts second tends to be faster. So each side starts first once.
+    await measurePair(pair, ['own', 'other'], results, { folder, rounds, roundTrip })
+    await measurePair(pair, ['other', 'own'], results, { folder, rounds, roundTrip })
 
-    for (const row of rows) lines.push([`${pair.title}: ${row.title}`, ...(await compare(row, own, other, rounds))])
+    for (const result of results) lines.push([`${pair.title}: ${result.row.title}`, ...summaryOf(result)])
   }
 
   const sides = otherProgram === undefined ? ['on the leader', 'on every member'] : ['this source', 'the other clone']
@@ -165,18 +175,36 @@ function distantRows(roundTrip: number): Row[] {
   return rows
 }
 
-/** Returns the median of each cluster, and the median of the rounds' ratios. */
-async function compare(row: Row, ownCluster: Cluster, otherCluster: Cluster, rounds: number): Promise<string[]> {
-  const own = { cluster: ownCluster, figures: [] as number[] }
-  const other = { cluster: otherCluster, figures: [] as number[] }
-
-  for (let round = 0; round < rounds; round++) {
-    const order = round % 2 === 0 ? [own, other] : [other, own]
-    for (const { cluster, figures } of order) figures.push(row.figureOf(await cluster.measure(row.task)))
+/** Starts a new cluster for each side, in the given order, and adds their figures to `results`. */
+async function measurePair(
+  pair: Pair,
+  startOrder: readonly SideName[],
+  results: readonly Result[],
+  { folder, rounds, roundTrip }: Pick<Options, 'rounds' | 'roundTrip'> & { readonly folder: string },
+): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const clusters: { readonly side: SideName; readonly cluster: Cluster }[] = []
+  for (const side of startOrder) {
+    const cluster = stack.use(await startCluster(folder, pair.service, pair[side], roundTrip))
+    clusters.push({ side, cluster })
   }
 
-  const ratios = own.figures.map((figure, round) => figure / (other.figures[round] ?? NaN))
-  const medians = [own, other].map(({ figures }) => median(figures).toFixed(row.decimals))
+  for (const { cluster } of clusters) await cluster.measure({ role: 'leader', load: warmUp })
+
+  for (const result of results) {
+    const { task, figureOf } = result.row
+
+    for (let round = 0; round < rounds; round++) {
+      const order = round % 2 === 0 ? clusters : clusters.toReversed()
+      for (const { side, cluster } of order) result[side].push(figureOf(await cluster.measure(task)))
+    }
+  }
+}
+
+/** Returns the median of each side, and the median of the rounds' ratios. */
+function summaryOf({ row, own, other }: Result): string[] {
+  const ratios = own.map((figure, round) => figure / (other[round] ?? NaN))
+  const medians = [own, other].map((figures) => median(figures).toFixed(row.decimals))
   return [...medians, median(ratios).toFixed(2)]
 }
 
