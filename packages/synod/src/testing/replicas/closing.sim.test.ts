@@ -75,3 +75,34 @@ test('the initial state may still change if no command has run', async () => {
     expect(await replicas.replica().read()).toBe(50)
   })
 })
+
+test('a local read fails if its member crashes while it replays its log', async () => {
+  // Each command takes 10 ms of simulated time, so that the replay lasts long enough to be interrupted.
+  let block = (_milliseconds: number): void => {}
+  const machine: Machine<number, number, number> = {
+    initial: () => 0,
+    apply(total, quantity) {
+      block(10)
+      return total + quantity
+    },
+  }
+  const errors: unknown[] = []
+
+  await simulateReplicas({ ...calm, keepsLog: true, machine }, async (replicas) => {
+    block = (milliseconds) => replicas.block(milliseconds)
+    for (let count = 0; count < 20; count++) await replicas.replica('a').propose(1)
+    await replicas.sleep(1000)
+
+    for (let delay = 0; delay < 400; delay += 40) {
+      replicas.crash('a')
+      replicas.start('a')
+      await replicas.sleep(delay)
+
+      const reading = replicas.replica('a').read((total) => total, { consistency: 'local' })
+      replicas.crash('a')
+      await reading.catch((error: unknown) => errors.push(error))
+    }
+  })
+
+  expect(errors).toContainEqual(expect.objectContaining({ name: 'Rejected' }))
+})
