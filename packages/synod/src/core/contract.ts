@@ -333,6 +333,8 @@ export interface EngineStatus {
   readonly membership: Membership
   /** The membership at index `decided`. It can never be rolled back. */
   readonly committedMembership: Membership
+  /** The groups of voters whose votes an election needs. It is set only if they can differ from `membership`. */
+  readonly electorates?: readonly Pick<Membership, 'voters' | 'outgoing'>[]
   /**
    * Removed members that this leader still replicates to, so that they learn of their removal. The list may shrink
    * without an event.
@@ -360,6 +362,8 @@ export interface EngineStatus {
   readonly repairing: boolean
   /** What the repair is waiting for, as text for an operator. */
   readonly repairWaitsFor?: string | undefined
+  /** During a repair, the last index that this member knows to have been used. Its own log may end before that. */
+  readonly repairThrough?: Index | undefined
   /**
    * True if the repair can never finish. That happens if the member has lost both its latest vote or promise, which it
    * could only learn from its peers, and the membership that says who those peers are. It is checked at startup.

@@ -1,5 +1,5 @@
 import { generationOf, membersOf, voteResult } from '../core/index.ts'
-import type { Index, Milliseconds, NodeId, RecoveryStage, Term } from '../core/index.ts'
+import type { Electorate, Index, Milliseconds, NodeId, RecoveryStage, Term } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 import type { LogReport } from './peer-messages.ts'
 
@@ -13,6 +13,8 @@ type Finding =
   | { readonly type: 'intact' }
   /** An ordinary election is impossible, or could discard a committed entry. */
   | { readonly type: 'reverted'; readonly logs: ReadonlyMap<NodeId, LogReport> }
+  /** As `reverted`, but this member knows of entries up to `through`, and no voter's log reaches that far. */
+  | { readonly type: 'damaged'; readonly through: Index }
   /** This peer has committed an entry that contradicts one of this member's. */
   | { readonly type: 'forked'; readonly peer: NodeId }
 
@@ -46,6 +48,7 @@ const reportWaitTimeouts = 10
  * | `incomplete`, after that wait           | `allowed` | ordinary ones                     |
  * | `reverted`, not confirmed yet           | `waiting` | none                              |
  * | `reverted`, confirmed                   | `due`     | only recovery elections           |
+ * | `damaged`                               | undefined | none, as it is under repair       |
  * | `forked`                                | undefined | ordinary ones                     |
  *
  * The member votes in a peer's recovery election unless the stage is undefined. "A reverted majority" in Raft's README
@@ -61,6 +64,8 @@ export class Recovery {
   private checkCount = 0
   /** The type of the latest finding, and how many checks in a row have made it. */
   private streak: { readonly type: Finding['type']; checks: number } | undefined
+  /** The description of a finding that was logged last in this streak. */
+  private loggedText: string | undefined
   /** Until this time, ordinary elections wait for missing reports. */
   private waitForReportsUntil: Milliseconds = 0
   /**
@@ -131,14 +136,18 @@ export class Recovery {
     // If a voter falls silent after this sign of lost records, the others should not rush into an ordinary election.
     if (finding.type === 'reverted') this.restartWaitForReports()
 
-    if (this.streak?.type !== finding.type) this.streak = { type: finding.type, checks: 0 }
+    if (this.streak?.type !== finding.type) {
+      this.streak = { type: finding.type, checks: 0 }
+      this.loggedText = undefined
+    }
     this.streak.checks++
 
     const isConfirmed = this.streak.checks >= checksToConfirm
-    this.setStage(this.stageFor(finding, isConfirmed))
+    // A damaged member withholds its vote even while reports are missing, because a candidate may have them all.
+    const isDamaged = this.lastLostIndex() !== undefined
+    this.setStage(isDamaged ? undefined : this.stageFor(finding, isConfirmed))
 
-    const isNewlyConfirmed = this.streak.checks === checksToConfirm
-    if (isNewlyConfirmed) this.log(finding)
+    if (isConfirmed) this.logIfChanged(finding)
   }
 
   /** Records this member's own report, and sends it to the others. */
@@ -162,11 +171,9 @@ export class Recovery {
   }
 
   private examineReports(): Finding {
-    // During a membership change, `outgoing` has the voters of the old membership.
-    const { voters, outgoing } = this.core.status.membership
     const logs = new Map<NodeId, LogReport>()
     const missing: NodeId[] = []
-    for (const id of new Set([...voters, ...outgoing])) {
+    for (const id of this.electors) {
       const report = this.reports.get(id)?.report
       if (report === undefined) missing.push(id)
       else if (this.contradictsOwnLog(report)) return { type: 'forked', peer: id }
@@ -176,7 +183,43 @@ export class Recovery {
 
     const canElect = this.hasIntactQuorum(logs) && this.hasQuorumInGeneration(logs)
     const isIntact = canElect && !this.doMostLackCommittedEntry(logs)
-    return isIntact ? { type: 'intact' } : { type: 'reverted', logs }
+    if (isIntact) return { type: 'intact' }
+
+    const through = this.lastLostIndex()
+    return through === undefined ? { type: 'reverted', logs } : { type: 'damaged', through }
+  }
+
+  /** The groups of voters whose votes the engine needs in an election. */
+  private get electorates(): readonly Electorate[] {
+    const { status } = this.core
+    return status.electorates ?? [status.membership]
+  }
+
+  /** The members of all `electorates`. During a membership change, they include the `outgoing` voters. */
+  private get electors(): ReadonlySet<NodeId> {
+    return new Set(this.electorates.flatMap(({ voters, outgoing }) => [...voters, ...outgoing]))
+  }
+
+  private isQuorum(votes: Readonly<Record<NodeId, boolean>>): boolean {
+    return this.electorates.every((electorate) => voteResult(electorate, votes) === 'won')
+  }
+
+  /**
+   * Returns the last index that this member knows to have been used, if no voter has reported a log that reaches it. An
+   * older copy knows nothing of later entries, so this member is damaged. A recovery would continue from a voter that
+   * merely lagged, and could discard far more than the operator expects.
+   *
+   * The candidate's own log need not reach the index. A Raft candidate may have a shorter log with a later term, and a
+   * Multi-Paxos candidate gets the values from the voters.
+   */
+  private lastLostIndex(): Index | undefined {
+    const { repairThrough, lastIndex } = this.core.status
+    if (repairThrough === undefined || repairThrough <= lastIndex) return undefined
+
+    const isLeftOnVoter = [...this.reports].some(
+      ([id, { report }]) => report.voters.includes(id) && report.lastIndex >= repairThrough,
+    )
+    return isLeftOnVoter ? undefined : repairThrough
   }
 
   /** Whether the reporting peer has committed entries that differ from this member's. */
@@ -202,13 +245,16 @@ export class Recovery {
    * 98. An ordinary election between b and c would then discard a committed entry.
    */
   private doMostLackCommittedEntry(logs: ReadonlyMap<NodeId, LogReport>): boolean {
-    const { voters, outgoing } = this.core.status.membership
+    const { voters } = this.core.status.membership
     // `logs` has only the voters' reports. A learner may also know that an entry is committed, so use all reports.
     const allReports = [...this.reports.values()].map(({ report }) => report)
 
     // Counting voters proves nothing while the membership is changing, or the members disagree about it.
     const hasSameVoters = allReports.every((report) => report.voters.join() === voters.join())
-    if (outgoing.length > 0 || !hasSameVoters) return false
+    const isChanging = this.electorates.some(
+      (electorate) => electorate.outgoing.length > 0 || electorate.voters.join() !== voters.join(),
+    )
+    if (isChanging || !hasSameVoters) return false
 
     const committed = Math.max(...allReports.map(({ decided }) => decided))
     const holders = [...logs.values()].filter(({ lastIndex }) => lastIndex >= committed)
@@ -220,7 +266,7 @@ export class Recovery {
   /** Whether the voters that are not aware of any lost records form a quorum. Each counts as a vote in favor. */
   private hasIntactQuorum(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const votes = Object.fromEntries([...logs].map(([id, { isRepairing }]) => [id, !isRepairing]))
-    return voteResult(this.core.status.membership, votes) === 'won'
+    return this.isQuorum(votes)
   }
 
   /**
@@ -228,10 +274,10 @@ export class Recovery {
    * its winner's log onto a quorum, and has to be repeated.
    */
   private hasQuorumInGeneration(logs: ReadonlyMap<NodeId, LogReport>): boolean {
-    const { term, membership } = this.core.status
+    const { term } = this.core.status
     const isInGeneration = ({ decidedTerm }: LogReport): boolean => generationOf(decidedTerm) >= generationOf(term)
     const votes = Object.fromEntries([...logs].map(([id, report]) => [id, isInGeneration(report)]))
-    return voteResult(membership, votes) === 'won'
+    return this.isQuorum(votes)
   }
 
   private stageFor({ type }: Finding, isConfirmed: boolean): RecoveryStage | undefined {
@@ -247,8 +293,9 @@ export class Recovery {
         return 'allowed'
       case 'reverted':
         return isConfirmed ? 'due' : 'waiting'
+      case 'damaged':
       case 'forked':
-        // No election can reconcile two histories. The operator has to choose one.
+        // No election can bring back lost entries, or reconcile two histories. The operator has to choose a member.
         return undefined
     }
   }
@@ -259,24 +306,41 @@ export class Recovery {
     this.core.engine.setRecovery?.(stage)
   }
 
-  private log(finding: Finding): void {
+  /** Logs a finding once, and again whenever its details change, such as the list of missing voters. */
+  private logIfChanged(finding: Finding): void {
+    const text = this.describe(finding)
+    if (text === undefined || text === this.loggedText) return
+    this.loggedText = text
+
     const { log } = this.core.ports
+    const isRefusal = finding.type === 'damaged' || finding.type === 'forked'
+    if (isRefusal) log.error(text)
+    else log.warn(text)
+  }
+
+  private describe(finding: Finding): string | undefined {
     switch (finding.type) {
       case 'incomplete':
-        return log.warn(
+        return (
           'there is no leader. A recovery from a reverted majority, if one is needed, waits until these voters ' +
-            `run and accept it too: ${finding.missing.join(', ')}`,
+          `run and accept it too: ${finding.missing.join(', ')}`
         )
       case 'intact':
         return undefined
       case 'reverted': {
         const ends = [...finding.logs].map(([id, { lastIndex }]) => `${id} at index ${lastIndex}`)
-        return log.warn(`most voters have lost records: electing the best log that is left (${ends.join(', ')})`)
+        return `most voters have lost records: electing the best log that is left (${ends.join(', ')})`
       }
+      case 'damaged':
+        return (
+          `this member is damaged rather than reverted: its log had reached index ${finding.through}, and no voter ` +
+          'has that many entries. It refuses a recovery, which would discard them: save the newest intact data, or ' +
+          'restore a backup (docs/operate/disaster-recovery.md)'
+        )
       case 'forked':
-        return log.error(
+        return (
           `member ${finding.peer} has committed other entries than this member, so the cluster cannot continue ` +
-            'from both: recover from one of them (docs/operate/disaster-recovery.md)',
+          'from both: recover from one of them (docs/operate/disaster-recovery.md)'
         )
     }
   }

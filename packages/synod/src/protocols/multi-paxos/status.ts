@@ -1,4 +1,5 @@
 import {
+  type Electorate,
   type EngineStatus,
   type Index,
   type Membership,
@@ -6,6 +7,7 @@ import {
   type SnapshotId,
   type Term,
 } from '../../core/index.ts'
+import { openElectorates } from './configuration.ts'
 import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
@@ -60,6 +62,14 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.activeMembership.membership
   }
 
+  /**
+   * After a start, `membership` shows the last change of voters as joint until a leader says that it is complete. An
+   * election needs the old voters only while they still have undecided slots.
+   */
+  get electorates(): readonly Electorate[] {
+    return openElectorates(this.paxos.state, this.paxos.options.alpha)
+  }
+
   /** The removed members to which the leader still sends, so that they learn of their removal. */
   get removedPeers(): readonly NodeId[] {
     const { progress } = this.paxos.state
@@ -82,6 +92,10 @@ export class MultiPaxosStatus implements EngineStatus {
 
   get repairWaitsFor(): string | undefined {
     return repairWaitsFor(this.paxos.state)
+  }
+
+  get repairThrough(): Index | undefined {
+    return this.paxos.state.repair?.through
   }
 
   get unrepairable(): boolean {

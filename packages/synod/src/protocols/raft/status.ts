@@ -78,6 +78,10 @@ export class RaftStatus implements EngineStatus {
     return repairWaitsFor(this.raft.state)
   }
 
+  get repairThrough(): Index | undefined {
+    return this.raft.state.repair?.through
+  }
+
   /** Never true in Raft: even a member that has no log and knows no peer is repaired once a leader contacts it. */
   readonly unrepairable = false
 }

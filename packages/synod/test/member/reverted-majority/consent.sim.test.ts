@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { EngineName } from '../../../src/assembly/names/index.ts'
-import { present } from '../../../src/core/index.ts'
+import { present, type NodeId } from '../../../src/core/index.ts'
 import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 
 // If most members are _reverted_ to older copies of their volumes, their peers cannot repair them. The cluster then
@@ -16,6 +16,14 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // - `hasRecovered` says whether the voters have used the option to elect the best remaining log.
 // - `missingAt(id, writes)` returns the writes that a member has not applied.
 // - `agree()` runs until all members have the same state.
+
+/** Stops a member, and deletes its snapshot files. Its journal still shows how far its log had reached. */
+function loseSnapshots(cluster: VolumeCluster, id: NodeId): void {
+  cluster.kill(id)
+  const { disk } = cluster.node(id)
+  const others = [...disk.copy()].filter(([name]) => !name.startsWith('snapshot-'))
+  disk.revert(new Map(others))
+}
 
 /** Starts the voters a, b and c. */
 function started(engine: EngineName): VolumeCluster {
@@ -90,17 +98,74 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('members that have all lost their snapshots do not continue with an empty state', () => {
     const cluster = started(engine)
     cluster.operate(4000)
-    for (const id of cluster.members) {
-      cluster.kill(id)
-      const { disk } = cluster.node(id)
-      const others = [...disk.copy()].filter(([name]) => !name.startsWith('snapshot-'))
-      disk.revert(new Map(others))
-    }
+    for (const id of cluster.members) loseSnapshots(cluster, id)
 
     cluster.startAccepting()
 
     expect(cluster.takesWrites(4000)).toBe(false)
     expect(cluster.hasRecovered).toBe(false)
+  })
+
+  test('two damaged voters do not elect a third that was far behind', () => {
+    const cluster = started(engine)
+    cluster.operate(500)
+    cluster.kill('c')
+    cluster.operate(5000)
+    loseSnapshots(cluster, 'a')
+    loseSnapshots(cluster, 'b')
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasRecovered).toBe(false)
+    expect(cluster.hasLogged('a error this member is damaged rather than reverted')).toBe(true)
+  })
+
+  test('two damaged voters elect a third that has all their entries', () => {
+    const cluster = started(engine)
+    cluster.operate(4000)
+    cluster.run(500)
+    loseSnapshots(cluster, 'a')
+    loseSnapshots(cluster, 'b')
+
+    cluster.startAccepting()
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
+  })
+
+  test('a recovery does not wait for a voter that was removed before the copies were made', () => {
+    // Without a snapshot, the change of voters stays in the log.
+    const cluster = new VolumeCluster({ engine, nodes: ['a', 'b', 'c', 'd'], snapshotEntries: 100_000 })
+    cluster.startAll()
+    cluster.operate(500)
+    expect(cluster.change('a', { type: 'remove', id: 'd' })).toHaveProperty('membership')
+    cluster.operate(1000)
+    cluster.kill('d')
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 400 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b', 'c'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(true)
+  })
+
+  test('the list of missing voters is logged again when it changes', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 0 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a'])
+    cluster.operate(1000)
+    expect(cluster.hasLogged('accept it too: b, c')).toBe(true)
+
+    cluster.startAccepting(['b'])
+    cluster.operate(1000)
+    const linesOfA = cluster.logs.filter((line) => line.includes('a warn there is no leader'))
+    expect(linesOfA).toHaveLength(2)
+    expect(linesOfA[1]).toContain('accept it too: c')
   })
 })
 
