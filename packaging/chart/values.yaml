@@ -58,8 +58,9 @@ resources:
   requests: { cpu: 500m }
   limits: { memory: 6Gi }
 
-# Set this after restoring all volumes from snapshots. If the members cannot repair each other, they continue from the
-# best log that is left, and lose any later writes (docs/operate/kubernetes.md#restore-volume-snapshots).
+# After restoring all volumes from snapshots, set this to a new name in quotes, such as "2027-01-01". The members wait
+# for each other, continue from the best log that is left, and lose any later writes. A name works only once, so it may
+# stay (docs/operate/kubernetes.md#restore-volume-snapshots).
 acceptRevertedMajority: false
 
 # More flags of `synod start`, such as --election-timeout=2000.

@@ -93,6 +93,13 @@ test('the members accept a reverted majority only if the value is set', async ()
   expect(JSON.stringify(await render({ acceptRevertedMajority: true }))).toContain(flag)
 })
 
+test('a restore is named by a string, because Helm may reformat a number at the next upgrade', async () => {
+  const objects = await render({ acceptRevertedMajority: '2027-01-01' })
+
+  expect(JSON.stringify(objects)).toContain('"--accept-reverted-majority=2027-01-01"')
+  await expect(render({ acceptRevertedMajority: 20_270_101 })).rejects.toThrow('acceptRevertedMajority')
+})
+
 test('every object names its namespace, which helm template does not add', async () => {
   for (const object of [...(await render({})), ...(await render(everything))])
     expect(object).toHaveProperty('metadata.namespace', 'prod')

@@ -86,7 +86,7 @@ test('restored volumes need the flag, which doctor names, and then continue at a
 
   for (const member of members) {
     await member.stop()
-    await member.start({ ...member.flags, acceptRevertedMajority: true })
+    await member.start({ ...member.flags, acceptRevertedMajority: '2027-01-01' })
   }
   await put(cluster, 'new')
 

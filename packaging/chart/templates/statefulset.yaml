@@ -107,8 +107,12 @@ spec:
             - {{ print "--backup-command=" (replace "$" "$$" .) | quote }}
             {{- end }}
             {{- end }}
-            {{- if .Values.acceptRevertedMajority }}
+            {{- with .Values.acceptRevertedMajority }}
+            {{- if kindIs "string" . }}
+            - {{ print "--accept-reverted-majority=" . | quote }}
+            {{- else }}
             - --accept-reverted-majority
+            {{- end }}
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}

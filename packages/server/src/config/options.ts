@@ -12,10 +12,12 @@ export interface Setting {
   readonly short?: string
   /** The name of the flag's value in the help. A flag without one is a boolean. */
   readonly argument?: string
+  /** The value may be omitted, which means true. Like a boolean, such a flag also has a `--no-…` form. */
+  readonly mayOmitArgument?: boolean
   readonly description: string
   /** The default value. */
   readonly fallback?: string | number
-  readonly parse?: (text: string) => string | number
+  readonly parse?: (text: string) => string | number | boolean
   readonly choices?: readonly string[]
   /**
    * Whether an environment variable can set it. Defaults to true. Use false for options that select data, where a
@@ -46,7 +48,8 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
   for (const setting of settings) {
     const { flag, short, argument, description, fallback, parse, choices, environment, required, hidden } = setting
     const names = short === undefined ? flag : `${short}, ${flag}`
-    const option = new Option(argument === undefined ? names : `${names} <${argument}>`, description)
+    const placeholder = setting.mayOmitArgument === true ? `[${argument}]` : `<${argument}>`
+    const option = new Option(argument === undefined ? names : `${names} ${placeholder}`, description)
 
     if (setting.independent === true) option.negate = false
     if (required === true) option.makeOptionMandatory()
@@ -58,15 +61,15 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
 
     command.addOption(option)
     // A boolean flag also gets a `--no-…` form, unless it is such a form itself (`negate`).
-    if (argument === undefined && !option.negate) command.addOption(negatedOption(option))
+    if (!option.required && !option.negate) command.addOption(negatedOption(option))
   }
   return command
 }
 
 /** The hidden `--no-…` form of a boolean flag. `--flag=false` and a false environment variable are mapped to it. */
-function negatedOption({ long, envVar }: Option): Option {
+function negatedOption({ long, envVar, optional: readsFalseItself }: Option): Option {
   const option = new Option(`--no-${(long ?? '').slice('--'.length)}`).hideHelp()
-  return envVar === undefined ? option : option.env(envVar)
+  return envVar === undefined || readsFalseItself ? option : option.env(envVar)
 }
 
 /** Parses a boolean as YAML or Go writes it. Returns undefined for other text. */

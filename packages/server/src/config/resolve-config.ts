@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { present } from 'synod/internal/core'
+import { present, readConsent } from 'synod/internal/core'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { memoryHere, quotaOf, quotaWarning, storeHeapMax } from '../base/memory.ts'
 import { auditLogSettingsOf } from './audit-settings.ts'
@@ -33,6 +33,7 @@ type Options = StartOptions & StartValues
  */
 export function resolveConfig(given: StartOptions): ServerConfig {
   const options = withDefaults<Options>(startSettings, withBooleans(startSettings, given))
+  const consent = readConsent(options.acceptRevertedMajority)
 
   // Parsing the command line has already found two kinds of problems with settings that were meant for etcd. A flag
   // without effect is worth a warning. An `ETCD_*` variable that would be unsafe to ignore is an error.
@@ -45,7 +46,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
   checks.run(() => checkDirectoryAndName(options))
   checks.run(() => checkElectionTimeout(options))
   checks.run(() => checkLeaderPriority(options))
-  checks.run(() => checkRevertedMajority(options))
+  checks.run(() => checkRevertedMajority({ ...options, acceptRevertedMajority: consent }))
 
   const directory = options.dataDir ?? `synod-data/${options.name}`
   const compaction = checks.run(() => autoCompaction(options.autoCompactionMode, options.autoCompactionRetention))
@@ -73,7 +74,8 @@ export function resolveConfig(given: StartOptions): ServerConfig {
     directory,
     state: options.initialClusterState,
     forceNewCluster: isYes(options.forceNewCluster),
-    acceptRevertedMajority: isYes(options.acceptRevertedMajority),
+    acceptRevertedMajority: consent !== false,
+    restoreName: typeof consent === 'string' ? consent : undefined,
     strictAdd: isYes(options.strictAdd),
     signing,
     autoCompaction: compaction,

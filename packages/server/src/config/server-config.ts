@@ -67,6 +67,8 @@ export interface ServerConfig extends CopiedSettings {
    * cluster continues from the most complete log that is left.
    */
   readonly acceptRevertedMajority: boolean
+  /** If set, `acceptRevertedMajority` applies only to the restore with this name, and waits for every voter. */
+  readonly restoreName?: string | undefined
   /** Signing keys. Set only for PBFT. */
   readonly signing: SigningSettings | undefined
   /** Set only by `cluster dev`, to make this member violate the protocol. */

@@ -87,8 +87,10 @@ export function valueOf(option: Option, text: string): unknown {
   }
 
   try {
+    // A value that may be omitted is never a number, so text such as 2027e1 must stay as it is.
+    const argument = option.optional ? text : withoutExponent(text)
     // The parser's second argument is the flag's previous value. A file sets each flag only once.
-    return option.parseArg === undefined ? text : option.parseArg(withoutExponent(text), undefined)
+    return option.parseArg === undefined ? text : option.parseArg(argument, undefined)
   } catch (error) {
     if (error instanceof InvalidArgumentError) throw new UsageError(`${JSON.stringify(text)}: ${error.message}`)
     throw error

@@ -8,6 +8,7 @@ import { corruptionCheckSettings } from './corruption-checks.ts'
 import { loggingSettings } from './log-settings.ts'
 import { integerIn } from './options.ts'
 import type { Setting } from './options.ts'
+import { parseConsent } from './restore-consent.ts'
 import type { SettingLines } from './setting-lines.ts'
 import { settingTable, withDefaults, type MergedValues } from './setting-table.ts'
 import { signingSettings } from './signers.ts'
@@ -124,8 +125,11 @@ const clusterSettings = settingTable([
   },
   {
     flag: '--accept-reverted-majority',
+    argument: 'name',
+    mayOmitArgument: true,
+    parse: parseConsent,
     description:
-      'Set this on every voter after their volumes were restored from snapshots. If they cannot repair each other, the cluster continues from the best log that is left, and loses any later writes',
+      'After the volumes were restored from snapshots, give every voter the same new name, such as 2027-01-01. They wait for each other, continue from the best log that is left at a higher revision, and lose any later writes. A name works only once. Without a name, members accept every such loss that they notice, but wait only ten election timeouts for a missing voter',
   },
   {
     flag: '--max-learners',

@@ -77,7 +77,7 @@ export async function assemble(
     settings: {
       ...parts.settings,
       leaderPriority: config.leaderPriority,
-      acceptRevertedMajority: config.acceptRevertedMajority,
+      acceptRevertedMajority: config.acceptRevertedMajority && (config.restoreName ?? true),
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
       // Write only one piece of a snapshot in each tick (a "turn"), so that clients are not held up. A piece

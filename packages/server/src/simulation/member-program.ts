@@ -110,7 +110,8 @@ export class MemberProgram implements Program {
 
       // A member may halt by itself. A failed assertion or diverged data is a bug. Other reasons come from faults.
       const halt = await server.halted
-      if (halt.code === 'assertion' || halt.code === 'diverged') throw new Error(halt.message, { cause: halt.cause })
+      if (halt.code === 'assertion' || halt.code === 'diverged' || halt.code === 'forked')
+        throw new Error(halt.message, { cause: halt.cause })
 
       const noGraceMs = 0
       await this.stop(process, noGraceMs)

@@ -11,18 +11,21 @@ import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 // they go on from the newest copy. `withLedger(noMembers, …)` only provides the simulation, and starts no member.
 
 /** Starts the member again whenever it stops by itself. */
-async function supervise(node: string): Promise<void> {
+async function supervise(node: string, acceptRevertedMajority: () => boolean | string): Promise<void> {
   const clients = { listen: '0.0.0.0:8000', insecure: true }
-  const options = { node, members, machine, data: 'data', insecure: true, clients, acceptRevertedMajority: true }
+  const options = { node, members, machine, data: 'data', insecure: true, clients }
   for (;;) {
-    const member = await replicate(options)
+    const member = await replicate({ ...options, acceptRevertedMajority: acceptRevertedMajority() })
     await member.closed
   }
 }
 
-test('after a recovery, a running client is denied, and a new one sees the newest copy', async () => {
+const consents = [true, '2027-01-01']
+
+test.each(consents)('with %j, a running client is denied, and a new one sees the newest copy', async (consent) => {
   const scenario = async (world: World): Promise<void> => {
-    for (const name of names) void world.process(name, async () => supervise(name))
+    let isRestored = false
+    for (const name of names) void world.process(name, async () => supervise(name, () => isRestored && consent))
     const running = connect<typeof machine>(addresses, { timeout: 60_000 })
 
     // Copy each member's volume at a different time, so that c's copy is the newest.
@@ -37,6 +40,7 @@ test('after a recovery, a running client is denied, and a new one sees the newes
     // This entry is acknowledged, but is in none of the copies.
     await running.commands.add('lost')
 
+    isRestored = true
     restartFromCopies(world, restoreCopies)
     await sleep(1000)
 
@@ -49,8 +53,14 @@ test('after a recovery, a running client is denied, and a new one sees the newes
   await withLedger(noMembers, scenario)
 })
 
-test('PBFT refuses acceptRevertedMajority', async () => {
-  const options = { node: 'a', members, machine, data: 'data', engine: 'pbft', acceptRevertedMajority: true } as const
+test.each(['false', 'true', '', 20_270_101, new Date(0)])('%j is neither a boolean nor a name', async (value) => {
+  const options = { node: 'a', members, machine, data: 'data', acceptRevertedMajority: value as string }
+
+  await expect(replicate(options)).rejects.toThrow('or a string with a name for the restore')
+})
+
+test.each(consents)('PBFT refuses acceptRevertedMajority: %j', async (acceptRevertedMajority) => {
+  const options = { node: 'a', members, machine, data: 'data', engine: 'pbft', acceptRevertedMajority } as const
 
   await expect(replicate(options)).rejects.toThrow('acceptRevertedMajority: pbft cannot')
 })

@@ -236,6 +236,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * refuses such an election. An engine that cannot recover in this way does not have this method.
    */
   setRecovery?(stage: RecoveryStage | undefined): void
+  /** The last index that a journal record shows this member's own log to have reached, or 0 if it shows none. */
+  lastIndexIn?(record: Durable): Index
   /**
    * Appends a membership change and returns its index, or returns why it was refused. An appended change is committed
    * or lost like any other entry, and `decide` reports it without a command.
@@ -255,13 +257,14 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
  * A member's part in a recovery election. Such an election lets a cluster continue after a majority of its members were
  * reverted to older copies of their disks. It needs the vote of every voter, including those under repair.
  *
- * In all three stages, the member votes in a recovery election. They differ in which elections it starts:
+ * In all stages, the member votes in a recovery election. They differ in which elections it starts:
  *
  * - `allowed`: it starts ordinary elections.
  * - `waiting`: it starts no election, because it does not know yet which kind is needed.
+ * - `abstaining`: it starts no election, and does not vote in an ordinary one either.
  * - `due`: it starts only recovery elections.
  */
-export type RecoveryStage = 'allowed' | 'waiting' | 'due'
+export type RecoveryStage = 'allowed' | 'waiting' | 'abstaining' | 'due'
 
 /**
  * An engine that tolerates Byzantine faults. It accepts `propose` and `read` on every voter, retries them itself until

@@ -4,6 +4,7 @@
  * @module
  */
 export { assert, AssertionFailed, present } from './assert.ts'
+export { Forked } from './forked.ts'
 export { crc32 } from './checksum.ts'
 export { joinBytes } from './bytes.ts'
 export {
@@ -139,3 +140,4 @@ export {
   significantRoundTrip,
 } from './link-delays.ts'
 export { generationOf, isRecoveryTerm, recoveryTermAfter, unanimousResult } from './recovery.ts'
+export { isRestoreName, readConsent, restoreNameRule } from './restore-names.ts'

@@ -70,6 +70,8 @@ export interface Halt {
     | 'diverged'
     /** The data directory is an older copy. The peers repair the member when it is started again. */
     | 'reverted'
+    /** This member has committed entries that conflict with the leader's, because the others were reverted. */
+    | 'forked'
   readonly message: string
   readonly cause?: unknown
 }

@@ -7,6 +7,11 @@
 const onText = /^(?:true|t|yes|y|on|enabled?|1)$/i
 const offText = /^(?:false|f|no|n|off|disabled?|0|)$/i
 
+/** Whether the text means true or false. */
+export function isSwitchText(text: string): boolean {
+  return onText.test(text.trim()) || offText.test(text.trim())
+}
+
 /**
  * Returns whether a switch is on. Text counts as what it says, and any other value by its truthiness. Throws a
  * `TypeError` for text that says neither. `what` names the option in that error.

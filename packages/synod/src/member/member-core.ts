@@ -1,4 +1,4 @@
-import { assert, withSwitches } from '../core/index.ts'
+import { assert, readConsent, withSwitches } from '../core/index.ts'
 import type {
   Codec,
   Command,
@@ -43,6 +43,13 @@ interface Owner<Durable> {
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
   readonly halt: (reason: Halt) => void
+}
+
+/** Returns the options with a boolean or a valid name in `acceptRevertedMajority`, if that is set. */
+function withConsent(options: MemberOptions): MemberOptions {
+  const given = options.acceptRevertedMajority
+  if (given === undefined || typeof given === 'boolean') return options
+  return { ...options, acceptRevertedMajority: readConsent(given) }
 }
 
 /**
@@ -100,8 +107,8 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
 
   constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
     const { ports, codec } = parts
-    const switches = ['acceptRevertedMajority', 'fastFailover', 'watermarks', 'acknowledgesFirst'] as const
-    const options = withSwitches(parts.options, switches)
+    const switches = ['fastFailover', 'watermarks', 'acknowledgesFirst'] as const
+    const options = withConsent(withSwitches(parts.options, switches))
     const timers = new Timers(ports.clock)
     this.ports = ports
     this.options = options

@@ -177,7 +177,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     this.failover = new Failover(core)
     this.repairProgress = new RepairProgress(core, { proposals, requests, health })
-    this.recovery = core.options.acceptRevertedMajority === true ? new Recovery(core) : undefined
+    this.recovery = Recovery.ifAccepted(core, this.membership.selfDescription)
     this.learnerCheck = new LearnerCheck(core)
 
     const { disk, membership, applyLoop, learnerCheck, recovery } = this

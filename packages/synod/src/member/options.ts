@@ -109,10 +109,12 @@ export interface MemberOptions {
   readonly leaderPriority?: number
   /**
    * What to do after most voters have lost records, for example because their volumes were restored from old copies. If
-   * true on every voter, the cluster continues from the best log that is left, which may lack acknowledged writes. This
-   * needs the option `watermarks`, and is not allowed with a Byzantine engine. Default: false.
+   * every voter has the same new name here, such as '2027-01-01', they wait for each other, and continue once from the
+   * best log that is left, which may lack acknowledged writes. `true` accepts every such loss that the members notice,
+   * and waits only ten election timeouts. This needs the option `watermarks`, and is not allowed with a Byzantine
+   * engine. Default: false.
    */
-  readonly acceptRevertedMajority?: boolean
+  readonly acceptRevertedMajority?: boolean | string
   /**
    * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
    * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.

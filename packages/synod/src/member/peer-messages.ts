@@ -106,6 +106,7 @@ export type PeerMessage<Message> =
   /** The follower is alive, but its response to the heartbeat with this round number is waiting for its disk. */
   | { readonly type: 'signOfLife'; readonly term: Term; readonly round: number }
   | LogReport
+  | RestoreReport
   /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
 
@@ -115,7 +116,7 @@ export type PeerMessage<Message> =
  */
 export type LogReport = {
   readonly type: 'logReport'
-  /** Whether the sender knows that it has lost records. */
+  /** Whether the sender knows that it has lost records, or was told so by the name of a new restore. */
   readonly isRepairing: boolean
   readonly lastIndex: Index
   /** The sender's commit index. */
@@ -123,6 +124,13 @@ export type LogReport = {
   /** The term of the entry at the commit index. */
   readonly decidedTerm: Term
   readonly voters: readonly NodeId[]
+}
+
+/** The restore that the sender's `acceptRevertedMajority` names. `NamedRestore` explains the progress. */
+export type RestoreReport = {
+  readonly type: 'restoreReport'
+  readonly name: string
+  readonly progress: 'new' | 'recovered' | 'recorded'
 }
 
 type LeaseQuery = Readonly<{
@@ -170,6 +178,7 @@ const changes: Field<readonly MembershipChange[]> = { write: writeChanges, read:
 const watermark: Field<Watermark> = { write: writeWatermark, read: readWatermark }
 const report: Field<HealthReport> = { write: writeHealthReport, read: readHealthReport }
 const reason = oneOf(['overloaded', 'no-space'])
+const progress = oneOf(['new', 'recovered', 'recorded'])
 const refusalCode = oneOf(changeRefusals)
 const seconds: Field<number | undefined> = {
   write: (value, out) => writeOptional(value, (given) => out.u53(given), out),
@@ -239,6 +248,7 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
     fields: { isRepairing: flag, lastIndex: u53, decided: u53, decidedTerm: u53, voters: nodes },
   },
   hosted: { code: 23, channel: 'bulk', needsTrust: true, fields: { bytes } },
+  restoreReport: { code: 24, channel: 'urgent', needsTrust: true, fields: { name: text, progress } },
 }
 
 const protocolCode = 0

@@ -1,4 +1,4 @@
-import type { Codec, NodeId } from '../core/index.ts'
+import { Forked, type Codec, type NodeId } from '../core/index.ts'
 import type { DiskManager } from './disk/disk-manager.ts'
 import type { Watermarks } from './disk/watermarks.ts'
 import type { Health } from './health/health.ts'
@@ -12,7 +12,7 @@ import type { Reads } from './reads.ts'
 import type { Recovery } from './recovery.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 
-type Core<Message> = Pick<MemberCore<unknown, Message>, 'engine' | 'status' | 'syncTimes' | 'hooks'>
+type Core<Message> = Pick<MemberCore<unknown, Message>, 'engine' | 'status' | 'syncTimes' | 'hooks' | 'halt'>
 
 /** The parts of the member that handle messages from peers. */
 interface Parts<Message> {
@@ -95,6 +95,8 @@ export class PeerRouter<Message> {
       case 'logReport':
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
+      case 'restoreReport':
+        return this.parts.recovery?.restore?.handleReport(from, message)
 
       // Reports about the peers' disks and health
       case 'full':
@@ -130,11 +132,27 @@ export class PeerRouter<Message> {
 
     const { term: termBefore, decided: decidedBefore } = core.status
     const offeredSnapshot = codec.attachment(message)
-    if (offeredSnapshot === undefined) core.engine.receive(message, from)
-    else snapshots.handleOffer(from, message, offeredSnapshot)
+    let fork: Forked | undefined
+    try {
+      if (offeredSnapshot === undefined) core.engine.receive(message, from)
+      else snapshots.handleOffer(from, message, offeredSnapshot)
+    } catch (error) {
+      if (!(error instanceof Forked)) throw error
+      fork = error
+    }
 
     // After most voters have lost data, the cluster may recover by discarding entries. A learner (a member without a
     // vote) notices that from a jump in the term, and must halt if it may have applied those entries.
     if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
+    if (fork !== undefined) this.haltAsForked(from, fork)
+  }
+
+  private haltAsForked(peer: NodeId, cause: Forked): void {
+    const message =
+      `this member has committed other entries than member ${peer}, as happens if the others were restored from ` +
+      'older copies and went on without it. Keep its directory, which may have writes that they lack. To keep their ' +
+      'history, remove this member and add it again with an empty directory. To keep its own, stop all members and ' +
+      'recover from this one (docs/operate/disaster-recovery.md). If no volume was restored, report this as a bug'
+    this.core.halt({ code: 'forked', message, cause })
   }
 }

@@ -25,6 +25,7 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
   const core = {
     options: { self: 'a', electionTimeout: 1000 },
     status: { term: recoveryTerm, decided: oldCommitIndex, lastIndex, repairing: false, membership },
+    state: { lastIndexInJournal: lastIndex },
     engine: {
       // `Recovery` calls this to look up the term of a committed entry.
       snapshotAt: () => ({ term: oldTerm }),

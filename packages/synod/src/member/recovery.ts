@@ -1,9 +1,11 @@
 import { generationOf, membersOf, voteResult } from '../core/index.ts'
 import type { Electorate, Index, Milliseconds, NodeId, RecoveryStage, Term } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
+import type { SelfDescription } from './membership/self-description.ts'
+import { NamedRestore } from './named-restore.ts'
 import type { LogReport } from './peer-messages.ts'
 
-type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers' | 'transmit'>
+type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'transmit'>
 
 /** What a check concludes from the voters' reports about their logs. */
 type Finding =
@@ -29,6 +31,11 @@ const checksToConfirm = reportLifetimeChecks + 1
 /** For this many election timeouts after a start or a sign of lost records, elections wait for missing reports. */
 const reportWaitTimeouts = 10
 
+/** The advice of a member that waits without limit. */
+const ifVoterIsGone =
+  'If one of them is gone for good, recover from the member with the newest copy instead ' +
+  '(docs/operate/disaster-recovery.md, or docs/replicate/operations.md for replicate())'
+
 /**
  * Decides when a cluster should recover from a _reverted majority_: most voters have lost records, for example because
  * their volumes were restored from older copies. This class is used only with the option `acceptRevertedMajority`.
@@ -53,8 +60,14 @@ const reportWaitTimeouts = 10
  *
  * The member votes in a peer's recovery election unless the stage is undefined. "A reverted majority" in Raft's README
  * explains why all this is safe.
+ *
+ * If the option names a restore (see `NamedRestore`), a member to which the name is new reports that it has lost
+ * records, whether or not it has noticed any loss. So the finding is `reverted` once every voter has reported. Until
+ * that is confirmed, the stage is `abstaining`, without a time limit.
  */
 export class Recovery {
+  /** Undefined if the consent names no restore. */
+  readonly restore: NamedRestore | undefined
   private readonly core: Core
   /** Each member's last report, with the value that `checkCount` had when it arrived. */
   private readonly reports = new Map<NodeId, { readonly report: LogReport; readonly receivedAtCheck: number }>()
@@ -73,12 +86,23 @@ export class Recovery {
    * and the reports call the commit index `decided`.
    */
   private decidedGeneration = 0
+  /** The number of checks that have found a leader, although no recovery was held for the named restore. */
+  private postponedChecks = 0
 
-  constructor(core: Core) {
+  /** Returns undefined without the option `acceptRevertedMajority`. */
+  static ifAccepted(core: Core, description: Pick<SelfDescription, 'recordRestore'>): Recovery | undefined {
+    const consent = core.options.acceptRevertedMajority
+    if (typeof consent !== 'string') return consent === true ? new Recovery(core) : undefined
+
+    return new Recovery(core, new NamedRestore(core, consent, (name) => description.recordRestore(name)))
+  }
+
+  constructor(core: Core, restore?: NamedRestore) {
     if (core.engine.setRecovery === undefined)
       throw new TypeError('acceptRevertedMajority: this engine cannot recover from a reverted majority')
 
     this.core = core
+    this.restore = restore
     core.timers.on('recovery', () => this.check())
   }
 
@@ -95,12 +119,20 @@ export class Recovery {
 
   /** Called after each turn of the event loop. Once there is a leader, all earlier reports are out of date. */
   flush(): void {
+    this.restore?.advance()
     if (this.core.status.leader === undefined) return
 
     if (this.reports.size > 0) this.reports.clear()
     this.streak = undefined
     this.waitForReportsUntil = 0
-    this.setStage(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
+    if (this.mustAbstain()) this.setStage('abstaining')
+    else this.setStage(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
+  }
+
+  /** Whether the named restore keeps this member out of ordinary elections. */
+  private mustAbstain(): boolean {
+    // The first test spares a running cluster the list of electors.
+    return this.restore?.isNew === true && this.restore.demandsRecovery(this.electors)
   }
 
   /**
@@ -124,17 +156,57 @@ export class Recovery {
   private check(): void {
     const { timers, options, status } = this.core
     timers.set('recovery', options.electionTimeout / checksPerElectionTimeout)
-    if (status.leader !== undefined) return
+    this.restore?.advance()
+    this.restore?.exchangeReports()
+    if (status.leader !== undefined) return this.checkRunningCluster()
 
     this.checkCount++
     for (const [id, { receivedAtCheck }] of this.reports) {
       if (receivedAtCheck + reportLifetimeChecks < this.checkCount) this.reports.delete(id)
     }
-    this.sendReport()
 
-    const finding = this.examineReports()
+    if (this.restore?.isOver(this.electors) === true) {
+      this.streak = undefined
+      return this.setStage(undefined)
+    }
+
+    this.sendReport()
+    this.actOn(this.examineReports())
+  }
+
+  /**
+   * A cluster may have a leader although its restore is new, if the members started on their copies before they got the
+   * name. The recovery is still needed, because it raises the revision. So the leader steps down for it, but only once
+   * every voter runs with the name.
+   */
+  private checkRunningCluster(): void {
+    const { restore } = this
+    const { status, engine, ports } = this.core
+    if (restore?.isNew !== true || this.isInUnfinishedRecovery()) return
+
+    if (status.leading && restore.isNewToAll(this.electors)) {
+      ports.log.warn(`every voter accepts the restore "${restore.name}": stepping down for the recovery`)
+      this.setStage('abstaining')
+      engine.resign()
+      return
+    }
+
+    // Wait before logging, because a member that is catching up may yet find the name recorded.
+    this.postponedChecks++
+    if (this.postponedChecks !== checksToConfirm) return
+    ports.log.warn(
+      `the cluster has a leader, so this member does not wait. The recovery from the restore "${restore.name}" ` +
+        'takes place once every voter runs with that name. If no volume was restored, remove the setting',
+    )
+  }
+
+  /** Sets the stage that follows from a finding, and logs the finding once it is confirmed. */
+  private actOn(finding: Finding): void {
     // If a voter falls silent after this sign of lost records, the others should not rush into an ordinary election.
-    if (finding.type === 'reverted') this.restartWaitForReports()
+    if (finding.type === 'reverted') {
+      this.restartWaitForReports()
+      this.restore?.expectRecovery(finding.logs)
+    }
 
     if (this.streak?.type !== finding.type) {
       this.streak = { type: finding.type, checks: 0 }
@@ -143,9 +215,11 @@ export class Recovery {
     this.streak.checks++
 
     const isConfirmed = this.streak.checks >= checksToConfirm
+    const stage = this.stageFor(finding, isConfirmed)
     // A damaged member withholds its vote even while reports are missing, because a candidate may have them all.
     const isDamaged = this.lastLostIndex() !== undefined
-    this.setStage(isDamaged ? undefined : this.stageFor(finding, isConfirmed))
+    if (isDamaged) this.setStage(undefined)
+    else this.setStage(stage !== 'due' && this.mustAbstain() ? 'abstaining' : stage)
 
     if (isConfirmed) this.logIfChanged(finding)
   }
@@ -155,8 +229,7 @@ export class Recovery {
     const { status, options } = this.core
     const report: LogReport = {
       type: 'logReport',
-      // True if this member knows that it has lost records.
-      isRepairing: status.repairing,
+      isRepairing: status.repairing || this.restore?.isNew === true,
       lastIndex: status.lastIndex,
       decided: status.decided,
       decidedTerm: this.termAt(status.decided),
@@ -175,7 +248,8 @@ export class Recovery {
     const missing: NodeId[] = []
     for (const id of this.electors) {
       const report = this.reports.get(id)?.report
-      if (report === undefined) missing.push(id)
+      // A voter with another name consents to another restore.
+      if (report === undefined || this.restore?.otherNameOf(id) !== undefined) missing.push(id)
       else if (this.contradictsOwnLog(report)) return { type: 'forked', peer: id }
       else logs.set(id, report)
     }
@@ -205,21 +279,24 @@ export class Recovery {
   }
 
   /**
-   * Returns the last index that this member knows to have been used, if no voter has reported a log that reaches it. An
-   * older copy knows nothing of later entries, so this member is damaged. A recovery would continue from a voter that
-   * merely lagged, and could discard far more than the operator expects.
+   * Returns the last index that this member's journal shows to have been in its log, if no voter has reported a log
+   * that reaches it. An older copy shows no later entries, so this member is damaged. A recovery would continue from a
+   * voter that merely lagged, and could discard far more than the operator expects.
    *
    * The candidate's own log need not reach the index. A Raft candidate may have a shorter log with a later term, and a
    * Multi-Paxos candidate gets the values from the voters.
    */
   private lastLostIndex(): Index | undefined {
-    const { repairThrough, lastIndex } = this.core.status
-    if (repairThrough === undefined || repairThrough <= lastIndex) return undefined
+    const { status, state } = this.core
+    // Either index alone may be too high. The repair's may come from a learner, and the journal's from entries that a
+    // later leader has replaced.
+    const through = Math.min(status.repairThrough ?? 0, state.lastIndexInJournal)
+    if (through <= status.lastIndex) return undefined
 
     const isLeftOnVoter = [...this.reports].some(
-      ([id, { report }]) => report.voters.includes(id) && report.lastIndex >= repairThrough,
+      ([id, { report }]) => report.voters.includes(id) && report.lastIndex >= through,
     )
-    return isLeftOnVoter ? undefined : repairThrough
+    return isLeftOnVoter ? undefined : through
   }
 
   /** Whether the reporting peer has committed entries that differ from this member's. */
@@ -321,15 +398,15 @@ export class Recovery {
   private describe(finding: Finding): string | undefined {
     switch (finding.type) {
       case 'incomplete':
-        return (
-          'there is no leader. A recovery from a reverted majority, if one is needed, waits until these voters ' +
-          `run and accept it too: ${finding.missing.join(', ')}`
-        )
+        return this.describeWait(finding.missing)
       case 'intact':
         return undefined
       case 'reverted': {
         const ends = [...finding.logs].map(([id, { lastIndex }]) => `${id} at index ${lastIndex}`)
-        return `most voters have lost records: electing the best log that is left (${ends.join(', ')})`
+        const { restore } = this
+        const cause =
+          restore?.isNew === true ? `the voters accept the restore "${restore.name}"` : 'most voters have lost records'
+        return `${cause}: electing the best log that is left (${ends.join(', ')})`
       }
       case 'damaged':
         return (
@@ -343,5 +420,40 @@ export class Recovery {
           'from both: recover from one of them (docs/operate/disaster-recovery.md)'
         )
     }
+  }
+
+  /** Says which voters are missing, and for how long this member waits for them. */
+  private describeWait(missing: readonly NodeId[]): string {
+    const { restore } = this
+    const voters = missing.map((id) => {
+      const otherName = restore?.otherNameOf(id)
+      return otherName === undefined ? id : `${id} (which has the name "${otherName}")`
+    })
+    const list = voters.join(', ')
+
+    if (restore !== undefined && this.mustAbstain()) {
+      return (
+        `there is no leader. The recovery from the restore "${restore.name}" waits until these voters run and accept ` +
+        `it too: ${list}. ${ifVoterIsGone}. If no volume was restored, start this member without the setting`
+      )
+    }
+
+    const startsNoOrdinaryElection = this.core.status.repairing || this.isInUnfinishedRecovery()
+    if (startsNoOrdinaryElection) {
+      return (
+        'there is no leader. A recovery from a reverted majority, if one is needed, waits until these voters ' +
+        `run and accept it too: ${list}. ${ifVoterIsGone}`
+      )
+    }
+
+    const wait =
+      this.stage === 'waiting'
+        ? `This member waits at most ${reportWaitTimeouts} election timeouts for them, and then tries an ordinary election`
+        : 'This member is trying an ordinary election without them'
+    return (
+      `there is no leader, and these voters are down or do not accept a recovery: ${list}. ${wait}. After a restore, ` +
+      'that loses the writes that only they have: to wait without limit, start every voter with ' +
+      '--accept-reverted-majority=NAME and a new NAME (acceptRevertedMajority in replicate())'
+    )
   }
 }

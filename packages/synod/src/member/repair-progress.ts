@@ -1,6 +1,7 @@
 import type { Milliseconds } from '../core/index.ts'
 import type { Health } from './health/health.ts'
 import type { MemberCore } from './member-core.ts'
+import { acceptsRecovery } from './named-restore.ts'
 import type { Proposals } from './proposals.ts'
 import type { Requests } from './requests.ts'
 
@@ -81,9 +82,9 @@ export class RepairProgress {
    * returns the advice for them. With `acceptRevertedMajority`, the cluster resolves that situation by itself.
    */
   private describeStalemate(): string | undefined {
-    const { status, options, engine } = this.core
+    const { status, engine } = this.core
     const { health } = this.parts
-    if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
+    if (status.leader !== undefined || acceptsRecovery(this.core)) return undefined
 
     // `spare` counts the voters that meet the condition, and subtracts the size of a quorum.
     const intactBeyondQuorum = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
@@ -94,8 +95,9 @@ export class RepairProgress {
     const engineCanRecover = engine.setRecovery !== undefined
     if (!engineCanRecover) return `${cause}: recover from one of them (${disasterRecovery})`
     return (
-      `${cause}. If their volumes were restored, start every voter with --accept-reverted-majority ` +
-      '(acceptRevertedMajority in replicate()). The cluster then continues from the best log that is left, and ' +
+      `${cause}. If their volumes were restored, start every voter with --accept-reverted-majority=NAME ` +
+      "(acceptRevertedMajority in replicate()), where NAME was never used before, such as today's date. The cluster " +
+      'then continues from the best log that is left, and ' +
       `loses any later writes, even acknowledged ones (${disasterRecovery})`
     )
   }

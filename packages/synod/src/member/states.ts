@@ -137,6 +137,8 @@ export class MemberState {
   stage: ApplyStage = { type: 'idle' }
   /** The index of the last entry that the state machine has applied completely. */
   applied: Index = 0
+  /** The highest index that the journal's readable records had reached at startup, even if the log now ends earlier. */
+  lastIndexInJournal: Index = 0
 
   enter(next: Lifecycle): void {
     const { type } = this.lifecycle

@@ -1,5 +1,13 @@
 import { defaultEngine, engineNames, faultModels, isEngineName, type EngineName } from '../assembly/names/index.ts'
-import { anyValue, checkReleasedOptions, checkSpelling, readSwitch, type Rules } from '../core/index.ts'
+import {
+  anyValue,
+  checkReleasedOptions,
+  checkSpelling,
+  isRestoreName,
+  readSwitch,
+  restoreNameRule,
+  type Rules,
+} from '../core/index.ts'
 import { checkAddresses, type Addresses, type AddressOptions } from '../runtime/member-addresses.ts'
 import { checkName } from './names.ts'
 import { silent, type ReplicateOptions } from './options.ts'
@@ -8,7 +16,7 @@ import { silent, type ReplicateOptions } from './options.ts'
 type OptionsToCheck = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
-    readonly acceptRevertedMajority?: boolean
+    readonly acceptRevertedMajority?: boolean | string
     readonly holdUpgrade?: boolean
     readonly keyRetention?: number
     readonly leaderPriority?: number
@@ -74,9 +82,9 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
       throw new TypeError(`${name} must be a non-empty string`)
   for (const name of ['members', 'machine'])
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
-  for (const name of ['holdUpgrade', 'acceptRevertedMajority'])
-    if (typeof (options[name] ?? false) !== 'boolean')
-      throw new TypeError(`${name} must be true or false, not ${shown(options[name])}`)
+  if (typeof (options['holdUpgrade'] ?? false) !== 'boolean')
+    throw new TypeError(`holdUpgrade must be true or false, not ${shown(options['holdUpgrade'])}`)
+  checkConsent(options['acceptRevertedMajority'] ?? false)
   // This throws for text that means neither true nor false.
   readSwitch('join', options['join'])
 
@@ -105,6 +113,14 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
 
   if (options['commandTimeLimit'] === Infinity)
     throw new TypeError('commandTimeLimit must be finite, or a command that never ends would stall the cluster forever')
+}
+
+/** Text such as 'false' is refused, because it is neither a boolean nor a name. */
+function checkConsent(consent: unknown): void {
+  if (typeof consent === 'boolean' || (typeof consent === 'string' && isRestoreName(consent))) return
+
+  const given = typeof consent === 'object' ? 'an object' : shown(consent)
+  throw new TypeError(`acceptRevertedMajority must be true or false, or a string with ${restoreNameRule}, not ${given}`)
 }
 
 /** Writes a value for an error message. JSON would turn NaN, as from an unset environment variable, into null. */
@@ -168,7 +184,7 @@ function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machi
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
 
-  if (options.acceptRevertedMajority === true)
+  if ((options.acceptRevertedMajority ?? false) !== false)
     throw new TypeError(
       `acceptRevertedMajority: ${engine} cannot trust a member’s claim to the best log: remove the option, and restore a backup instead`,
     )

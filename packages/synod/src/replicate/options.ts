@@ -74,11 +74,12 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
    */
   readonly leaderPriority?: number
   /**
-   * Set this on every voter after their volumes were restored from snapshots. If too many have lost records to repair
-   * each other, the cluster then continues from the best log that is left, and loses any later commands, even
-   * acknowledged ones. Not allowed with `pbft`. Default: false.
+   * After the volumes were restored from snapshots, give every voter the same new name here, such as '2027-01-01'. They
+   * wait for each other, continue from the best log that is left, and lose any later commands, even acknowledged ones.
+   * A name works only once. `true` accepts every such loss that the members notice, but waits only ten election
+   * timeouts for a missing voter. Not allowed with `pbft`. Default: false.
    */
-  readonly acceptRevertedMajority?: boolean
+  readonly acceptRevertedMajority?: boolean | string
   /**
    * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. The cluster keeps its level until
    * then, and lacks what later levels add. Default: false, which finalizes the upgrade once all members run this

@@ -23,8 +23,8 @@ export function stalledRepairAdvice({ isByzantine }: { readonly isByzantine: boo
     )
   }
   return (
-    `${cause}. After a restore of their volumes, start every voter with --accept-reverted-majority, which loses the ` +
-    'writes since the newest copy. Otherwise recover from the one with the newest data ' +
+    `${cause}. After a restore of their volumes, start every voter with --accept-reverted-majority=NAME and a ` +
+    'new NAME, which loses the writes since the newest copy. Otherwise recover from the one with the newest data ' +
     '(docs/operate/disaster-recovery.md)'
   )
 }

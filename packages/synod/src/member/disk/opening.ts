@@ -14,7 +14,7 @@
  *   then `repairing`: it will get the data from its peers.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
-import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
+import type { Codec, Halt, Index, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { removedHalt } from '../membership/removal.ts'
@@ -35,7 +35,7 @@ const replaceAdvice = 'remove the member and add it again with an empty director
 
 /** The parts of a member that startup needs. */
 interface StartupParts {
-  readonly core: Pick<MemberCore, 'ports' | 'options' | 'engine' | 'faultModel' | 'hooks'>
+  readonly core: Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'faultModel' | 'hooks'>
   readonly directory: Directory
   readonly journal: Journal<unknown>
   readonly snapshots: SnapshotStore
@@ -316,13 +316,14 @@ function* readJournal(
 }
 
 /** Gives the journal's records to the engine, and logs any damage. At each `yield`, other work may run. */
-function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
+function* replayJournal({ engine, ports, state }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
 
   for (const item of found.items) {
     yield
     restoreItem(engine, item)
+    state.lastIndexInJournal = Math.max(state.lastIndexInJournal, lastIndexIn(engine, item))
   }
 
   // Holes, which are stretches of missing records, are logged in a second pass. A hole stays in the journal even after
@@ -348,6 +349,13 @@ export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['i
   } else {
     engine.lost('records')
   }
+}
+
+/** The last index that an item of the journal shows the log to have reached. */
+function lastIndexIn(engine: MemberCore['engine'], item: Scan<unknown>['items'][number]): Index {
+  if (item.type === 'checkpoint') return engine.lastIndexIn?.(item.record) ?? 0
+  if (item.type !== 'records') return 0
+  return item.records.reduce<Index>((last, record) => Math.max(last, engine.lastIndexIn?.(record) ?? 0), 0)
 }
 
 /** The result of `loadSnapshot`. Both fields are missing if the journal needs no snapshot. */

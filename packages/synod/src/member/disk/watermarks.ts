@@ -1,6 +1,7 @@
 import { noWatermark } from '../../core/index.ts'
 import type { Command, DiskError, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { acceptsRecovery } from '../named-restore.ts'
 import { believes } from '../membership/witnesses.ts'
 import { epochOf } from '../sequences.ts'
 import { Directory } from './directory.ts'
@@ -236,16 +237,16 @@ export class Watermarks {
   }
 
   private revertAdvice(): string {
-    const { engine, options } = this.core
+    const { engine } = this.core
     const restart = 'Start the member again'
-    if (options.acceptRevertedMajority === true) return `${restart}, and keep all voters running`
+    if (acceptsRecovery(this.core)) return `${restart}, and keep all voters running`
 
     const repair = `${restart}. Its peers can repair it only if a quorum of them is intact`
     // Not every engine can recover after a majority was reverted.
     if (engine.setRecovery === undefined) return repair
     return (
-      `${repair}. If most volumes were restored, start every voter with --accept-reverted-majority ` +
-      '(acceptRevertedMajority in replicate()), which loses the writes since the newest copy'
+      `${repair}. If most volumes were restored, start every voter with --accept-reverted-majority=NAME ` +
+      '(acceptRevertedMajority in replicate()) and a new NAME, which loses the writes since the newest copy'
     )
   }
 

@@ -112,6 +112,25 @@ export function diskIn(contacts: Readonly<Record<NodeId, string>>, id: NodeId): 
   return Object.hasOwn(contacts, id) ? readContact(contacts[id]).disk : undefined
 }
 
+/** A member's metadata has the names of at most this many restores. */
+const restoresMax = 8
+
+/**
+ * Returns the names of the restores from which the member has recovered, oldest first. Earlier releases accept any
+ * value in this field, so one of the wrong type is ignored here too. Throws `Malformed`.
+ */
+export function restoresIn(text: string | undefined): string[] {
+  const { restores } = parse(text)
+  return Array.isArray(restores) ? restores.filter((name) => typeof name === 'string') : []
+}
+
+/** Adds a field to `patch`, so that merging it into `known` records the name of a restore. Throws `Malformed`. */
+export function withRestore(patch: string, known: string | undefined, name: string): string {
+  const earlier = restoresIn(known)
+  const restores = earlier.includes(name) ? earlier : [...earlier, name].slice(-restoresMax)
+  return format({ ...parse(patch), restores })
+}
+
 /** Returns all fields except the version, including unknown ones. Throws `Malformed`. */
 function parse(text: string | undefined): Fields {
   if (text === undefined || text === '') return {}

@@ -7,7 +7,7 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
-import { mergeContact, writeContact, type Contact } from './contact.ts'
+import { mergeContact, withRestore, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'>
@@ -37,6 +37,8 @@ export class SelfDescription {
   private readonly core: Core
   private readonly requestChange: Change
   private description: MemberDescription | undefined
+  /** The name of the restore that the contact must record, if any. */
+  private restoreName: string | undefined
   private isUpdateInFlight = false
   /** The last problem that was logged, so that retries do not log it again. */
   private loggedProblem: string | undefined
@@ -50,6 +52,12 @@ export class SelfDescription {
   /** Sets the metadata to publish. Until this is called, only the disk ID is published. */
   set(description: MemberDescription): void {
     this.description = description
+    this.publishIfNew()
+  }
+
+  /** Records in the contact that the cluster has recovered from the restore with this name. */
+  recordRestore(name: string): void {
+    this.restoreName = name
     this.publishIfNew()
   }
 
@@ -90,10 +98,12 @@ export class SelfDescription {
     if (isBeingRemoved) return
 
     // Contacts are JSON strings. Our values are published if merging them into the recorded contact changes nothing.
-    const contact = writeContact({ ...this.description, disk: diskId })
+    let contact = writeContact({ ...this.description, disk: diskId })
     const isPublishedIn = ({ contacts }: Membership): boolean =>
       mergeContact(contacts[self], contact) === contacts[self]
     try {
+      if (this.restoreName !== undefined) contact = withRestore(contact, membership.contacts[self], this.restoreName)
+
       if (isPublishedIn(membership)) {
         if (isPublishedIn(committedMembership)) return
 

@@ -2,7 +2,7 @@ import { assert, generationOf, type Index, type NodeId } from '../../core/index.
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { recognizeLeader } from './following.ts'
-import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
+import { checkDecided, decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
 import { acceptedAt, isSameValue } from './log.ts'
 import type { Accept, Ballot, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
@@ -102,7 +102,8 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
     const existing = acceptedAt(state, slot)
     const isSettled = slot <= state.decided || (existing !== undefined && isSame(existing.ballot, ballot))
     // A settled slot can only be proposed again with the value that it has.
-    if (isSettled && existing !== undefined && !isSameValue(existing.value, value))
+    if (slot <= state.decided) checkDecided(state, slot, value)
+    else if (isSettled && existing !== undefined && !isSameValue(existing.value, value))
       assert(false, `one value a slot and ballot: ${slot}`)
     if (!isSettled) accepted.push({ slot, ballot, value })
   }

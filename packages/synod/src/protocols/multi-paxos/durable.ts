@@ -162,6 +162,14 @@ function hasSlotsThrough(state: MultiPaxosState, through: Index): boolean {
   return true
 }
 
+/** The last slot that a record shows the log to have reached. A repair's `through` may come from peers instead. */
+export function lastIndexIn(record: Durable): Index {
+  if (record.type === 'accepted')
+    return record.accepted.reduce((last, { slot }) => Math.max(last, slot), record.decided)
+  if (record.type === 'snapshot') return record.snapshot.index
+  return record.type === 'checkpoint' ? record.last : record.decided
+}
+
 /** Called when part of the journal is unreadable. */
 export function loseRecords(state: MultiPaxosState): void {
   state.repair = { ...blankRepair, through: Math.max(lastIndex(state), state.claimed) }

@@ -1,11 +1,12 @@
-import { assert, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
+import { assert, Forked, isInTransit, present, type Index, type NodeId } from '../../core/index.ts'
 import { highest, isLower, isSame } from './ballot.ts'
 import { activeMembership, noOpsThrough } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
 import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, prefixWithin } from './log.ts'
-import type { Accepted, Chosen, InstallSnapshot, Learn, Placed } from './messages.ts'
+import type { Accepted, Chosen, InstallSnapshot, Learn, Placed, Value } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
+import type { MultiPaxosState } from './state.ts'
 
 // The learner's role. The log consists of numbered _slots_. A value is _chosen_ for a slot once a quorum has accepted
 // it. A member _decides_ a slot when it knows the chosen values of that slot and all earlier ones. It then passes the
@@ -136,7 +137,26 @@ export function learnFrom(paxos: MultiPaxosContext, peer: NodeId): void {
   // the timer's minimum and its maximum, so it is exact.
   const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(peer) ?? 0)
   env.setTimer('learn', delay, delay)
-  env.send(peer, { type: 'learn', from: state.decided + 1 })
+  env.send(peer, { type: 'learn', from: state.decided + (asksForLastSlot(state) ? 0 : 1) })
+}
+
+/**
+ * Whether a follower also requests its last decided slot, in order to compare it. It gives up once several requests
+ * have timed out, because the leader may have compacted exactly that slot.
+ */
+function asksForLastSlot({ mayHaveForked, leader, role, decided, learnBackoff = 0 }: MultiPaxosState): boolean {
+  const isFollowing = role === 'follower' && leader !== undefined
+  return mayHaveForked === true && isFollowing && decided > 0 && learnBackoff < learnBackoffMax
+}
+
+/**
+ * Throws `Forked` if a peer's value for a decided slot differs from ours. If ours is compacted, its term can be no later
+ * than `decidedTerm`.
+ */
+export function checkDecided(state: MultiPaxosState, slot: Index, value: Value): void {
+  const own = acceptedAt(state, slot)
+  const differs = own === undefined ? value.term > state.decidedTerm : !isSameValue(own.value, value)
+  if (differs) throw new Forked(`one value a slot: ${slot} is decided already`)
 }
 
 /**
@@ -209,6 +229,12 @@ function isEarlierResponseQueued({ state, env, options }: MultiPaxosContext, to:
 export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: Chosen, from: NodeId): void {
   const { state, env } = paxos
   const last = first + values.length - 1
+  const lastDecidedValue = values[state.decided - first]?.value
+  if (state.mayHaveForked === true && lastDecidedValue !== undefined) {
+    checkDecided(state, state.decided, lastDecidedValue)
+    state.mayHaveForked = undefined
+  }
+
   // Ignore values that would leave a gap after the decided slots, or that are all decided already.
   if (first > state.decided + 1 || last <= state.decided) return
 

@@ -21,7 +21,7 @@ import {
 import { onAccept } from './accepting.ts'
 import { isLower, noBallot } from './ballot.ts'
 import { activeMembership, electorsOf, openElectorates } from './configuration.ts'
-import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
+import { checkpointOf, connectLogToSnapshot, lastIndexIn, loseRecords, loseSnapshot, restore } from './durable.ts'
 import {
   campaign,
   leadIfElected,
@@ -102,6 +102,10 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   checkpoint(): Durable {
     return checkpointOf(this.state)
+  }
+
+  lastIndexIn(record: Durable): Index {
+    return lastIndexIn(record)
   }
 
   restore(record: Durable): void {
@@ -232,6 +236,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   setRecovery(stage: RecoveryStage | undefined): void {
     this.state.recovery = stage
+    if (stage !== undefined) this.state.mayHaveForked = true
     // During a recovery, which follows a loss of records on most members, elections have different rules. So a canvass
     // (the poll before an election) is abandoned when the stage changes: its support was given under the old rules.
     if (this.state.role === 'canvasser') becomeFollower(this, undefined)

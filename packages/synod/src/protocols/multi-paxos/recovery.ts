@@ -18,6 +18,7 @@ import type { MultiPaxosState } from './state.ts'
 //
 // - `allowed`: ordinary elections.
 // - `waiting`: none, until the member knows which kind is needed.
+// - `abstaining`: none, and it promises nothing in an ordinary one either.
 // - `due`: only recovery elections.
 
 /** The round in which this member would campaign. */
@@ -29,7 +30,7 @@ export function nextRound({ state }: MultiPaxosContext): Term {
 /** Whether a repair or a recovery keeps this member from campaigning. */
 export function mustNotCampaign(state: MultiPaxosState): boolean {
   const { recovery, repair } = state
-  if (recovery === 'waiting') return true
+  if (recovery === 'waiting' || recovery === 'abstaining') return true
   if (repair === undefined) return false
 
   // A member under repair campaigns only in a recovery election, and only if its log reaches `repair.through`, the last
@@ -40,7 +41,7 @@ export function mustNotCampaign(state: MultiPaxosState): boolean {
 
 /** A promise in a recovery election needs the operator's permission. An ordinary promise needs intact records. */
 export function mayPromiseIn({ recovery, repair }: MultiPaxosState, round: Term): boolean {
-  return isRecoveryTerm(round) ? recovery !== undefined : repair === undefined
+  return isRecoveryTerm(round) ? recovery !== undefined : repair === undefined && recovery !== 'abstaining'
 }
 
 /** Returns the round of the latest promise since this member started, but only if that round is a recovery election. */

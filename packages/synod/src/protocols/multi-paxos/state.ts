@@ -131,6 +131,11 @@ export interface MultiPaxosState {
   /** Set if the operator allows a special election after most members have lost records. See recovery.ts. */
   recovery?: RecoveryStage | undefined
   /**
+   * Set when the operator expects reverted disks, until the last decided value has been compared with a peer's. A
+   * reverted majority may have chosen other values, and a follower would otherwise just append to its own.
+   */
+  mayHaveForked?: true | undefined
+  /**
    * The highest ballot round in any message so far. A restart or a leadership transfer may lower it.
    */
   highestRoundSeen: Term

@@ -304,6 +304,13 @@ function withKnownLength(repair: Repair, index: Index): Repair {
   return { ...repair, through: Math.max(repair.through, index), bounded: repair.noted ? repair.bounded : true }
 }
 
+/** The last index that a record shows the log to have reached. A repair's `through` may come from peers instead. */
+export function lastIndexIn(record: Durable): Index {
+  if (record.type === 'entries') return record.prevIndex + record.entries.length
+  if (record.type === 'snapshot') return record.snapshot.index
+  return record.type === 'checkpoint' || record.type === 'repaired' ? record.last.index : 0
+}
+
 // Damage that the host reports
 
 /**

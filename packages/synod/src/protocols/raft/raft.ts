@@ -19,7 +19,7 @@ import {
   type Term,
   type TimerName,
 } from '../../core/index.ts'
-import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
+import { checkpointOf, connectLogToSnapshot, lastIndexIn, loseRecords, loseSnapshot, restore } from './durable.ts'
 import {
   awaitElection,
   becomeFollower,
@@ -107,6 +107,10 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   restore(record: Durable): void {
     restore(this.state, record)
+  }
+
+  lastIndexIn(record: Durable): Index {
+    return lastIndexIn(record)
   }
 
   lost(what: 'records' | 'snapshot'): void {
@@ -234,7 +238,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   /**
    * Sets this member's part in a _recovery election_, which needs the vote of every voter. It lets a cluster continue
    * after a majority of its members were reverted to older copies of their disks. The stage says which elections this
-   * member starts: ordinary ones (`allowed`), none (`waiting`), or only recovery elections (`due`).
+   * member starts: ordinary ones (`allowed`), none (`waiting`, `abstaining`), or only recovery elections (`due`).
    */
   setRecovery(stage: RecoveryStage | undefined): void {
     const { state } = this

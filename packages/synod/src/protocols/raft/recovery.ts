@@ -15,6 +15,7 @@ import type { RaftState } from './state.ts'
 // - undefined: ordinary ones. The operator has not allowed a recovery election.
 // - `allowed`: ordinary ones, but it would vote in a recovery election.
 // - `waiting`: none, until it knows which kind is needed.
+// - `abstaining`: none, and it does not vote in an ordinary one either.
 // - `due`: only recovery elections.
 
 /** The term in which this member would campaign. */
@@ -25,7 +26,7 @@ export function nextTerm({ currentTerm, recovery }: RaftState): Term {
 /** Whether a repair or a recovery keeps this member from starting an election. */
 export function mustNotCampaign(state: RaftState): boolean {
   const { recovery, repair } = state
-  if (recovery === 'waiting') return true
+  if (recovery === 'waiting' || recovery === 'abstaining') return true
   if (repair === undefined) return false
 
   // A member under repair may start only a recovery election, which is meant for disks that are merely older copies.
@@ -36,7 +37,7 @@ export function mustNotCampaign(state: RaftState): boolean {
 
 /** A vote in a recovery election needs the operator's consent. A vote in an ordinary one needs an intact journal. */
 export function mayVoteIn({ recovery, repair }: RaftState, term: Term): boolean {
-  return isRecoveryTerm(term) ? recovery !== undefined : repair === undefined
+  return isRecoveryTerm(term) ? recovery !== undefined : repair === undefined && recovery !== 'abstaining'
 }
 
 /** The outcome of this member's election or pre-vote for `term`. */

@@ -1,5 +1,6 @@
 import {
   assert,
+  Forked,
   isDistant,
   isInTransit,
   membersOf,
@@ -355,7 +356,7 @@ function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEn
 
   // A committed entry always matches. The terms can differ here only because the entry is compacted.
   if (prevLogIndex <= state.commitIndex) {
-    assert(localTerm === undefined, 'leader completeness: a leader has everything that is committed (§5.4)')
+    checkCommitted(raft, prevLogIndex, prevLogTerm)
     return undefined
   }
 
@@ -366,6 +367,16 @@ function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEn
 }
 
 /**
+ * Throws `Forked` if the leader's entry at a committed index differs from ours. If ours is compacted, its term can be
+ * no later than that of the last compacted one.
+ */
+function checkCommitted({ state }: RaftContext, index: Index, leaderTerm: Term): void {
+  const localTerm = termAt(state, index)
+  const differs = localTerm === undefined ? leaderTerm > state.compacted.term : leaderTerm !== localTerm
+  if (differs) throw new Forked('leader completeness: a leader has everything that is committed (§5.4)')
+}
+
+/**
  * Appends the entries that are new. The log is truncated only where an entry conflicts. Truncating it at the end of the
  * message would be wrong: a delayed message could then delete later entries that were already acknowledged.
  */
@@ -373,6 +384,8 @@ function mergeEntries(raft: RaftContext, { prevLogIndex, prevLogTerm, entries }:
   const { state } = raft
   // Skip the entries that the log already has: first the committed ones, then those with the same term.
   let skipped = Math.max(0, Math.min(entries.length, state.commitIndex - prevLogIndex))
+  const lastSkipped = skipped > 0 ? entries[skipped - 1] : undefined
+  if (lastSkipped !== undefined) checkCommitted(raft, prevLogIndex + skipped, lastSkipped.term)
   while (skipped < entries.length && termAt(state, prevLogIndex + 1 + skipped) === entries[skipped]?.term) skipped++
   if (skipped === entries.length) return
 
@@ -392,10 +405,16 @@ export function onAppended(raft: RaftContext, message: Appended, from: NodeId): 
   const progress = state.progress[from]
   if (state.role !== 'leader' || message.term !== state.currentTerm || progress === undefined) return
 
-  assert(
-    message.matchIndex <= lastIndex(state),
-    'log matching: no follower has more of a log than its leader (Figure 3)',
-  )
+  // A follower takes its committed entries to match. If those reach beyond this log, the histories have forked. The
+  // response then acknowledges nothing. Once per round, send the last entry, in which the follower finds the conflict.
+  if (message.matchIndex > lastIndex(state)) {
+    if (message.round <= progress.round) return
+
+    progress.round = message.round
+    startProbing(progress, lastIndex(state))
+    sendEntries(raft, from)
+    return
+  }
 
   progress.recentActive = true
   progress.round = Math.max(progress.round, message.round)

@@ -152,6 +152,19 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.hasRecovered).toBe(true)
   })
 
+  test('without a name, a member says that its wait is limited, and when it is over', () => {
+    const cluster = started(engine)
+    cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 0 })
+    cluster.restoreVolumes()
+
+    cluster.startAccepting(['a', 'b'])
+
+    expect(cluster.takesWrites(6000)).toBe(true)
+    expect(cluster.hasLogged('waits at most 10 election timeouts')).toBe(true)
+    expect(cluster.hasLogged('is trying an ordinary election without them')).toBe(true)
+    expect(cluster.hasLogged('waits until these voters run')).toBe(false)
+  })
+
   test('the list of missing voters is logged again when it changes', () => {
     const cluster = started(engine)
     cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 0 })
@@ -159,13 +172,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.startAccepting(['a'])
     cluster.operate(1000)
-    expect(cluster.hasLogged('accept it too: b, c')).toBe(true)
+    expect(cluster.hasLogged('do not accept a recovery: b, c.')).toBe(true)
 
     cluster.startAccepting(['b'])
     cluster.operate(1000)
     const linesOfA = cluster.logs.filter((line) => line.includes('a warn there is no leader'))
     expect(linesOfA).toHaveLength(2)
-    expect(linesOfA[1]).toContain('accept it too: c')
+    expect(linesOfA[1]).toContain('do not accept a recovery: c.')
   })
 })
 

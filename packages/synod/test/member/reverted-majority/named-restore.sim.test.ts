@@ -1,0 +1,226 @@
+import { describe, expect, test } from 'vitest'
+import type { EngineName } from '../../../src/assembly/names/index.ts'
+import { generationOf, present, type NodeId } from '../../../src/core/index.ts'
+import { restoresIn } from '../../../src/member/membership/contact.ts'
+import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
+
+// The option `acceptRevertedMajority` may name one restore of the members' volumes. While the name is new, the voters
+// wait for each other without limit, and then always hold a recovery election. They record the name afterwards.
+//
+// consent.sim.test.ts explains the cluster's methods. `startNaming(name, ids)` restarts members with a name, by default
+// all voters. An unnamed consent would stop waiting after 3 seconds.
+
+/** Starts the voters a, b and c, and lets them write. */
+function started(engine: EngineName): VolumeCluster {
+  const cluster = new VolumeCluster({ engine })
+  cluster.startAll()
+  cluster.operate(300)
+  return cluster
+}
+
+/** Copies all volumes at the same instant, and restores them after further writes. No member can notice that. */
+function restoreUnnoticed(cluster: VolumeCluster): void {
+  cluster.copyVolumes(['a', 'b', 'c'], { apartMs: 0 })
+  cluster.operate(200)
+  cluster.restoreVolumes()
+}
+
+/** Returns a cluster that has recovered from the restore `first`, and whose members still run with that name. */
+function recovered(engine: EngineName): VolumeCluster {
+  const cluster = started(engine)
+  restoreUnnoticed(cluster)
+  cluster.startNaming('first')
+  cluster.takesWrites(5000)
+  cluster.operate(500)
+  return cluster
+}
+
+/** The generation of a member's term. Each recovery election raises it. */
+function generationAt(cluster: VolumeCluster, id: NodeId): number {
+  return generationOf(cluster.present(id).status.term)
+}
+
+/** The names in all members' metadata, according to the log of one member. */
+function recordedAt(cluster: VolumeCluster, id: NodeId): string[] {
+  const contacts = Object.values(cluster.present(id).status.membership.contacts)
+  return [...new Set(contacts.flatMap(restoresIn))]
+}
+
+describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
+  /** Restores copies of which only c's has the last writes, and returns those writes. */
+  function restoreNewestAtC(cluster: VolumeCluster): number[] {
+    cluster.copyVolumes(['a', 'b'], { apartMs: 0 })
+    cluster.operate(500)
+    cluster.copyVolume('c')
+    const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
+    cluster.restoreVolumes()
+    return newest
+  }
+
+  test('the voters wait for the newest copy without limit, and name the way out', () => {
+    const cluster = started(engine)
+    const newest = restoreNewestAtC(cluster)
+
+    cluster.startNaming('first', ['a', 'b'])
+    expect(cluster.takesWrites(8000)).toBe(false)
+    expect(cluster.hasLogged('accept it too: c. If one of them is gone for good, recover from')).toBe(true)
+
+    cluster.startNaming('first', ['c'])
+    expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', newest)).toEqual([])
+  })
+
+  test('a waiting member does not vote for one that was started without the name', () => {
+    const cluster = started(engine)
+    restoreNewestAtC(cluster)
+
+    cluster.startNaming('first', ['a'])
+    cluster.start('b')
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+  })
+
+  test('a new name causes a recovery although no member notices the restore', () => {
+    const cluster = recovered(engine)
+
+    expect(cluster.hasLogged('a warn the cluster has recovered from a reverted majority')).toBe(true)
+    expect(recordedAt(cluster, 'a')).toEqual(['first'])
+  })
+
+  test('a recorded name does nothing, even after snapshots have replaced the record', () => {
+    const cluster = recovered(engine)
+    const generation = generationAt(cluster, 'a')
+    const recordedThrough = cluster.present('a').status.decided
+    cluster.operate(6000)
+    expect(cluster.present('a').status.snapshot?.index).toBeGreaterThan(recordedThrough)
+
+    for (const id of cluster.members) cluster.powerCut(id)
+    cluster.start('a')
+    cluster.start('b')
+
+    expect(cluster.takesWrites(2000)).toBe(true)
+    expect(generationAt(cluster, 'a')).toBe(generation)
+  })
+
+  test('a name that is left on does not accept the next restore', () => {
+    const cluster = recovered(engine)
+    cluster.copyVolumes(['a', 'b', 'c'])
+    cluster.restoreVolumes()
+
+    cluster.startNaming('first')
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('where NAME was never used before')).toBe(true)
+
+    cluster.startNaming('second')
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(1000)
+    expect(recordedAt(cluster, 'a')).toEqual(['first', 'second'])
+  })
+
+  test('voters with different names do not recover, and say which names they have', () => {
+    const cluster = started(engine)
+    restoreUnnoticed(cluster)
+
+    cluster.startNaming('first', ['a', 'b'])
+    cluster.startNaming('frist', ['c'])
+
+    expect(cluster.takesWrites(4000)).toBe(false)
+    expect(cluster.hasLogged('accept it too: c (which has the name "frist")')).toBe(true)
+  })
+
+  test('a voter with an unnamed consent, as in release 0.2.0, takes part', () => {
+    const cluster = started(engine)
+    restoreUnnoticed(cluster)
+
+    cluster.startNaming('first', ['a', 'b'])
+    cluster.startAccepting(['c'])
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(500)
+    expect(cluster.hasRecovered).toBe(true)
+    expect(recordedAt(cluster, 'c')).toEqual(['first'])
+  })
+
+  test('a member that has found a leader helps to replace it', () => {
+    const cluster = started(engine)
+    const leader = present(cluster.leader(), 'the cluster has a leader')
+    const [follower = 'a'] = cluster.followers()
+    cluster.startNaming('first', [follower])
+    cluster.operate(1000)
+    expect(cluster.hasLogged(`${follower} warn the cluster has a leader, so this member does not wait`)).toBe(true)
+
+    cluster.kill(leader)
+    cluster.run(100)
+
+    expect(cluster.takesWrites(2000)).toBe(true)
+    expect(cluster.hasRecovered).toBe(false)
+    expect(recordedAt(cluster, follower)).toEqual([])
+  })
+
+  test('a running cluster recovers once every voter has the name, and loses nothing', () => {
+    const cluster = started(engine)
+
+    for (const id of cluster.members) {
+      expect(cluster.hasRecovered).toBe(false)
+      // Restart a follower, so that the cluster keeps its leader.
+      if (cluster.leader() === id) cluster.present(id).transfer()
+      cluster.operate(500)
+      cluster.startNaming('first', [id])
+      cluster.operate(500)
+    }
+    cluster.operate(3000)
+
+    expect(cluster.hasRecovered).toBe(true)
+    expect(recordedAt(cluster, 'a')).toEqual(['first'])
+    expect(cluster.agree()).toBe(true)
+    expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
+  })
+
+  test('a member that catches up with an earlier recovery does not record its new name', () => {
+    const cluster = started(engine)
+    cluster.copyVolume('c')
+    cluster.startNaming('first')
+    cluster.operate(3000)
+    cluster.restoreVolumes()
+
+    cluster.start('a')
+    cluster.start('b')
+    cluster.startNaming('second', ['c'])
+    cluster.operate(4000)
+
+    expect(generationAt(cluster, 'c')).toBeGreaterThan(0)
+    expect(recordedAt(cluster, 'c')).toEqual(['first'])
+  })
+
+  test('the recovery continues if all members crash when only one has the record', () => {
+    const cluster = started(engine)
+    restoreNewestAtC(cluster)
+    cluster.startNaming('first')
+    // Let the supervisor restart the members that notice their revert.
+    cluster.operate(200)
+    const hasRecord = (id: NodeId): boolean => cluster.isUp(id) && recordedAt(cluster, id).length > 0
+    cluster.run(5000, () => cluster.members.some(hasRecord))
+    const holder = present(cluster.members.find(hasRecord), 'a member has the record')
+
+    // The holder's disk gets time to store the record, and the others never receive it.
+    const others = cluster.members.filter((id) => id !== holder)
+    for (const id of others) cluster.powerCut(id)
+    cluster.run(200)
+    cluster.startNaming('first')
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(1000)
+    expect(cluster.members.every(hasRecord)).toBe(true)
+  })
+
+  test.each([1, 3])('a new cluster of %d starts with a name that was left on', (size) => {
+    const cluster = new VolumeCluster({ engine, nodes: ['a', 'b', 'c'].slice(0, size) })
+
+    cluster.startNaming('first')
+
+    expect(cluster.takesWrites(5000)).toBe(true)
+    cluster.operate(500)
+    expect(recordedAt(cluster, 'a')).toEqual(['first'])
+  })
+})
