@@ -19,6 +19,7 @@ import { acceptedAt, chosenAt, lastIndex, splitIntoBatches, valueBytes } from '.
 import type { Accept, AcceptedSlots, Proposal, Value } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { prepareRest, promisers } from './promises.ts'
+import { endOfOldHistory, mayFollowRestore } from './recovery.ts'
 import type { Progress } from './state.ts'
 
 // The leader's side of phase 2. The leader proposes values, sends those again that seem lost, counts the acceptances,
@@ -66,6 +67,7 @@ export function becomeLeader(paxos: MultiPaxosContext): void {
   state.uncommittedBytes = 0
   state.reads = []
   state.transfer = undefined
+  state.stopsAtLostSlot = mayFollowRestore(state) ? true : undefined
   trackMembers(paxos)
 
   // A leader has no use for the `lease` timer, with which a follower notices a silent leader. Its election timer now
@@ -158,9 +160,10 @@ export function proposeRequiredValues(paxos: MultiPaxosContext): void {
   const proposals: Proposal[] = []
   const lastAdoptedSlot = lastAdopted(paxos)
   const lastNoOp = noOpsThrough(state, paxos.options.alpha)
+  const lostSlot = endOfOldHistory(state)
 
   for (let slot = state.nextSlot; mayPropose(paxos, slot); slot++) {
-    const value = takeRequiredValue(paxos, slot, lastAdoptedSlot, lastNoOp)
+    const value = slot === lostSlot ? startTerm(paxos, slot) : takeRequiredValue(paxos, slot, lastAdoptedSlot, lastNoOp)
     if (value === undefined) break
 
     delete state.adopted[slot]
@@ -185,14 +188,17 @@ function takeRequiredValue(
   if (slot < lastAdoptedSlot) return noOpFor(paxos, slot)
 
   // Then the no-op that starts this leader's term.
-  if (state.termStart === 0) {
-    state.termStart = slot
-    return { ...noOpFor(paxos, slot), term: state.promised.round }
-  }
+  if (state.termStart === 0) return startTerm(paxos, slot)
 
   // A change of voters is complete only when the slots up to `lastNoOp` are decided. Fill those with no-ops, so that
   // the change does not have to wait for commands.
   return slot <= lastNoOp ? { term: 0 } : undefined
+}
+
+/** Returns the no-op that starts this leader's term. It makes all later commands of earlier terms void. */
+function startTerm(paxos: MultiPaxosContext, slot: Index): Value {
+  paxos.state.termStart = slot
+  return { ...noOpFor(paxos, slot), term: paxos.state.promised.round }
 }
 
 /** A no-op. In slot 1 it carries the initial membership, which members that join with an empty disk must learn. */

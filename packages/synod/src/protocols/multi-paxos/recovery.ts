@@ -1,7 +1,8 @@
 import { isRecoveryTerm, recoveryTermAfter, unanimousResult } from '../../core/index.ts'
-import type { NodeId, Term, VoteResult } from '../../core/index.ts'
+import type { Index, NodeId, Term, VoteResult } from '../../core/index.ts'
 import { openElectorates, voteResultOfAll } from './configuration.ts'
-import { lastIndex } from './log.ts'
+import { acceptedAt, lastIndex } from './log.ts'
+import { firstLostSlot } from './lost-slots.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import type { MultiPaxosState } from './state.ts'
 
@@ -61,4 +62,26 @@ export function electionResult(
   // A new membership takes effect `alpha` slots after its own, so the undecided slots may have different voters.
   const electorates = openElectorates(state, options.alpha)
   return isRecoveryTerm(round) ? unanimousResult(electorates, votes) : voteResultOfAll(electorates, votes)
+}
+
+/**
+ * Whether the election that this member has just won may follow a loss of chosen values. That includes an ordinary one
+ * with the operator's permission, because copies that were made close together may not look like a restore.
+ */
+export function mayFollowRestore({ promised, recovery }: MultiPaxosState): boolean {
+  return isRecoveryTerm(promised.round) || recovery !== undefined
+}
+
+/**
+ * Returns the slot in which the winner of such an election must start its term, whatever phase 1 has found there and
+ * beyond. Returns undefined on any other leader, and once the term has started.
+ *
+ * The result holds only for slots that the leader may propose in now. After a membership change, the promises of the
+ * new voters may still show that a later slot is not lost.
+ */
+export function endOfOldHistory(state: MultiPaxosState): Index | undefined {
+  if (state.stopsAtLostSlot !== true || state.termStart !== 0) return undefined
+
+  const base = { index: state.decided, term: state.decidedTerm }
+  return firstLostSlot(base, (slot) => (slot < state.nextSlot ? acceptedAt(state, slot) : state.adopted[slot]))
 }

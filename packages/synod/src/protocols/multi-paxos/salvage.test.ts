@@ -6,15 +6,15 @@ import { initialState } from './state.ts'
 // if a value of a later term precedes it.
 
 const command = (sequence: number) => ({ origin: 'a', sequence, checksum: 0, bytes: new Uint8Array(0) })
-const accepted = ({ term, sequence }: { term: number; sequence: number }) => ({
-  ballot: { round: term, id: 'a' },
+const accepted = ({ term, sequence, round = term }: { term: number; sequence: number; round?: number }) => ({
+  ballot: { round, id: 'a' },
   value: { term, command: command(sequence) },
 })
 
 test('salvaging skips void commands, and stops at the first empty slot', () => {
   const log = [
     accepted({ term: 2, sequence: 1 }),
-    accepted({ term: 1, sequence: 2 }), // Void.
+    accepted({ term: 1, sequence: 2, round: 3 }), // Void.
     accepted({ term: 2, sequence: 3 }),
     undefined, // An empty slot.
     accepted({ term: 2, sequence: 5 }), // Omitted.
@@ -27,4 +27,14 @@ test('salvaging skips void commands, and stops at the first empty slot', () => {
     decided: 1,
     omitted: 1,
   })
+})
+
+test('salvaging stops at a value that a later leader has replaced', () => {
+  const log = [
+    accepted({ term: 1, sequence: 1 }),
+    accepted({ term: 1, sequence: 2 }), // This member has missed what the leader of term 2 proposed here.
+    accepted({ term: 2, sequence: 3 }),
+  ]
+
+  expect(salvage({ ...initialState(), log, claimed: 1 })).toEqual({ commands: [command(1)], decided: 1, omitted: 2 })
 })

@@ -205,6 +205,8 @@ export interface MultiPaxosState {
    * The slot of the no-op that starts the leader's ballot, after all slots found in phase 1. 0 until it is proposed.
    */
   termStart: Index
+  /** Set if volumes may have been restored. The leader then starts its term earlier, in the first lost slot. */
+  stopsAtLostSlot?: true | undefined
   /** The newest slot for which a membership is proposed. */
   changedAt: Index
   /** The current heartbeat round. Each heartbeat begins a new one, and so does each batch of reads. */
