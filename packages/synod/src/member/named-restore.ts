@@ -19,13 +19,13 @@ function isRecordedIn({ contacts }: Membership, name: string): boolean {
 /**
  * Follows the one restore that the operator has named in `acceptRevertedMajority`. Its _progress_ only moves forward:
  *
- * | progress    | meaning                                       | the member                                          |
- * |-------------|-----------------------------------------------|-----------------------------------------------------|
- * | `new`       | no recovery is known for this name            | demands one, and waits for every voter              |
- * | `recovered` | this member or a peer has seen that recovery  | records the name, and acts as with an unnamed consent |
- * | `recorded`  | a member's metadata in this log has the name  | acts as without consent                             |
+ * | progress    | meaning                                      | the member                                   |
+ * |-------------|----------------------------------------------|----------------------------------------------|
+ * | `new`       | no recovery is known for this name           | demands one, and waits for every voter       |
+ * | `recovered` | this member or a peer has seen that recovery | records the name, and consents as if unnamed |
+ * | `recorded`  | a member's metadata in this log has the name | no longer consents                           |
  *
- * The metadata is part of the membership, so the name is in the log and in every snapshot. Earlier releases preserve it.
+ * The metadata is part of the membership, so the name is in the log and in snapshots. Earlier releases preserve it.
  *
  * The name is recorded only after the recovery, so a crash in between at worst repeats the recovery. A crash can also
  * leave the record on only some voters. Members therefore report their progress to each other, and one that has the

@@ -448,7 +448,7 @@ export class Recovery {
 
     const wait =
       this.stage === 'waiting'
-        ? `This member waits at most ${reportWaitTimeouts} election timeouts for them, and then tries an ordinary election`
+        ? `This member waits at most ${reportWaitTimeouts} election timeouts, and then tries an ordinary election`
         : 'This member is trying an ordinary election without them'
     return (
       `there is no leader, and these voters are down or do not accept a recovery: ${list}. ${wait}. After a restore, ` +

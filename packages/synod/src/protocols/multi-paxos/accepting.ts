@@ -1,8 +1,8 @@
-import { assert, generationOf, type Index, type NodeId } from '../../core/index.ts'
+import { assert, Forked, generationOf, type Index, type NodeId } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { recognizeLeader } from './following.ts'
-import { checkDecided, decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
+import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
 import { acceptedAt, isSameValue } from './log.ts'
 import type { Accept, Ballot, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
@@ -102,9 +102,10 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
     const existing = acceptedAt(state, slot)
     const isSettled = slot <= state.decided || (existing !== undefined && isSame(existing.ballot, ballot))
     // A settled slot can only be proposed again with the value that it has.
-    if (slot <= state.decided) checkDecided(state, slot, value)
-    else if (isSettled && existing !== undefined && !isSameValue(existing.value, value))
+    if (isSettled && existing !== undefined && !isSameValue(existing.value, value)) {
+      if (slot <= state.decided) throw new Forked(`one value a slot: ${slot} is decided already`)
       assert(false, `one value a slot and ballot: ${slot}`)
+    }
     if (!isSettled) accepted.push({ slot, ballot, value })
   }
   return accepted

@@ -150,10 +150,10 @@ function asksForLastSlot({ mayHaveForked, leader, role, decided, learnBackoff = 
 }
 
 /**
- * Throws `Forked` if a peer's value for a decided slot differs from ours. If ours is compacted, its term can be no later
- * than `decidedTerm`.
+ * Throws `Forked` if the value that a peer has decided for a slot differs from ours. If ours is compacted, its term can
+ * be no later than `decidedTerm`.
  */
-export function checkDecided(state: MultiPaxosState, slot: Index, value: Value): void {
+function checkDecided(state: MultiPaxosState, slot: Index, value: Value): void {
   const own = acceptedAt(state, slot)
   const differs = own === undefined ? value.term > state.decidedTerm : !isSameValue(own.value, value)
   if (differs) throw new Forked(`one value a slot: ${slot} is decided already`)
