@@ -16,6 +16,7 @@ type Play = (seed: number) => Promise<Violation>
 const crashPattern = /is not (defined|a function|iterable)|Cannot (read|set|destructure) propert|before initialization/
 
 const overloadCheck: Guarantee = 'an overloaded cluster spends its capacity on writes that succeed'
+const patienceCheck: Guarantee = 'a patient client is not refused because of impatient ones'
 
 const job = JSON.parse(readFileSync(0, 'utf8')) as CampaignJob
 
@@ -83,6 +84,8 @@ async function loadServer(): Promise<Play> {
     // Only one plan in nine has an overload, and the budget suffices for about a dozen runs. The other plans cannot
     // fail this check, so a search for it skips them.
     if (job.check === overloadCheck && plan.overload === undefined) return undefined
+    // Likewise, this check is hardest to pass beside writers that cancel without a deadline.
+    if (job.check === patienceCheck && plan.overload?.hasDeadline !== false) return undefined
 
     const { failure } = await runSeed(campaignSetup(plan, new Map()), seed)
     if (failure === undefined) return undefined

@@ -1,7 +1,7 @@
 import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { MemoryBudget } from 'synod/internal/grpc'
 import type { Limits } from 'synod/internal/grpc'
-import { defaultOperationBytes, type MemberOptions } from 'synod/internal/member'
+import { defaultMemberOptions, defaultOperationBytes, type MemberOptions } from 'synod/internal/member'
 import { memoryHere } from '../base/memory.ts'
 import type { ServerConfig } from './server-config.ts'
 
@@ -37,6 +37,15 @@ export function clientLimits(
 export function clientMemoryBudget(): MemoryBudget {
   const totalBytesMax = Math.min(512 * mebibyte, memoryHere().machineBytes / 16)
   return new MemoryBudget({ totalBytesMax, connectionBytesMax: Math.min(64 * mebibyte, totalBytesMax / 4) })
+}
+
+/**
+ * How long a request waits in the queue, and then for consensus, in milliseconds. As in etcd, that is 5 seconds for the
+ * queue and the disks, plus two election timeouts for an election. A short election timeout does not make the queue any
+ * faster, so the result is never less than the default.
+ */
+export function requestTimeoutOf({ electionTimeout }: Pick<ServerConfig, 'electionTimeout'>): number {
+  return Math.max(defaultMemberOptions.proposals.patience, 5000 + 2 * electionTimeout)
 }
 
 /**

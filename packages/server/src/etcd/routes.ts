@@ -1,6 +1,7 @@
 import { Code, type Route, type Streaming, type StreamHandler, type Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import { TooDeep, TooMany, WireError } from 'synod/internal/wire'
+import { requestTimeoutOf } from '../config/client-limits.ts'
 import type { Right } from './auth/access.ts'
 import { admit } from './auth/admission.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
@@ -49,7 +50,9 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
     // If the gRPC server fails the call itself, these trailers tell the client whether a write may have been applied.
     trailers: (reachedHandler) => outcomeTrailersOf(kind, reachedHandler),
     // With `overloadRefusal`, the gRPC server may refuse this RPC's calls while it is overloaded.
-    ...(rpc.isSheddable === true && { overloadRefusal }),
+    ...(rpc.isSheddable === true && {
+      overloadRefusal: { ...overloadRefusal, timeoutMaxMs: requestTimeoutOf(etcd.config) },
+    }),
   }
 }
 

@@ -44,7 +44,7 @@ export function refuseSpace(
  * A write that waits to be committed and applied. The member then calls `applied` or `failed`, and this class responds
  * to the client. The request itself is not kept. If `onResult` is given, it sees the result before the client does.
  */
-export class WriteCall implements StoreContext {
+export class WriteCall implements StoreContext, Caller {
   protected readonly responses: Responses
   readonly call: Unary
   private readonly onResult: ((result: OperationResult) => void) | undefined
@@ -57,7 +57,20 @@ export class WriteCall implements StoreContext {
 
   /** Lets the member see whether the client is still waiting. */
   get caller(): Caller {
-    return this.call
+    return this
+  }
+
+  get cancelled(): boolean {
+    return this.call.cancelled
+  }
+
+  get timeLeft(): number | undefined {
+    return this.call.timeLeft
+  }
+
+  /** As in etcd, concurrent calls have no order, even on one connection. */
+  get mayBeOvertaken(): boolean {
+    return true
   }
 
   /** The most key-value pairs that the store may put into the result. */

@@ -6,7 +6,7 @@ import type { MemberHooks } from 'synod/internal/member'
 import type { ProcessParts } from 'synod/internal/runtime'
 import { budgetLimits, type ReplicatedStore, type StoreContext } from 'synod/internal/store'
 import type { ServerConfig } from '../config/server-config.ts'
-import { pendingLimits } from '../config/client-limits.ts'
+import { pendingLimits, requestTimeoutOf } from '../config/client-limits.ts'
 import { mayLackUsersChange } from '../etcd/auth/restored-permissions.ts'
 import { RaiseFilter } from '../etcd/cluster/raise-filter.ts'
 import { failedCheckIn } from '../etcd/maintenance/failed-check.ts'
@@ -79,11 +79,11 @@ export async function assemble(
       leaderPriority: config.leaderPriority,
       acceptRevertedMajority: config.acceptRevertedMajority && (config.restoreName ?? true),
       segmentBytes: config.journalSegmentBytes,
-      changes: { learners: config.maxLearners },
+      changes: { learners: config.maxLearners, patience: requestTimeoutOf(config) },
       // Write only one piece of a snapshot in each tick (a "turn"), so that clients are not held up. A piece
       // holds about 800 revisions, and takes about as long to write as the puts of one tick take to apply.
       snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
-      proposals: pendingLimits(config.engine),
+      proposals: { ...pendingLimits(config.engine), patience: requestTimeoutOf(config) },
     },
   })
   const member = new MemberWithLeases(memberParts)

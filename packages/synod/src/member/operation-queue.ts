@@ -138,6 +138,27 @@ export class OperationQueue<Context> {
     this.bytes += bytes.length
   }
 
+  /** Returns what `inspect` says about the first operation. */
+  inspectFirst<Result>(inspect: Inspector<Context, Result>): Result {
+    const batch = this.batches[0]
+    assert(batch !== undefined, 'an empty queue has no first operation')
+
+    const bytesBehind = this.bytes - sizeAt(batch.bytes, batch.start)
+    return inspect(batch.contexts[batch.firstIndex] as Context, batch.arrivals[batch.firstIndex] ?? 0, bytesBehind)
+  }
+
+  /** Moves the first operation to the end of another queue. It keeps its arrival time. */
+  moveFirstTo(target: OperationQueue<Context>): void {
+    const batch = this.batches[0]
+    assert(batch !== undefined, 'nothing is moved from an empty queue')
+    const { bytes, contexts, arrivals, start, firstIndex } = batch
+
+    const size = sizeAt(bytes, start)
+    const operation = bytes.subarray(start + lengthBytes, start + size)
+    target.push(operation, contexts[firstIndex] as Context, arrivals[firstIndex] ?? 0)
+    this.removeFromFront(batch, 1, size)
+  }
+
   /** Removes operations from the front for as long as `shouldDrop` returns true. */
   dropWhile(shouldDrop: Inspector<Context, boolean>): void {
     for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
@@ -150,11 +171,11 @@ export class OperationQueue<Context> {
 
   /**
    * Takes a run from the first batch. The first operation is always taken. The run then grows until the batch ends, the
-   * next operation would exceed `bytesMax`, or `objection` returns anything but undefined for the next operation.
+   * next operation would exceed `bytesMax`, or `endsRun` returns true for the next operation.
    *
    * The returned bytes are not a copy, and are valid only until the next `push`.
    */
-  take(bytesMax: number, objection: Inspector<Context, unknown>): Run<Context> {
+  take(bytesMax: number, endsRun: Inspector<Context, boolean>): Run<Context> {
     const batch = this.batches[0]
     assert(batch !== undefined, 'nothing is taken from an empty queue')
     const { bytes, contexts, arrivals, start, firstIndex } = batch
@@ -166,7 +187,7 @@ export class OperationQueue<Context> {
       if (bytesWithNext > bytesMax) break
 
       const bytesBehind = this.bytes - bytesWithNext
-      if (objection(contexts[nextIndex] as Context, arrivals[nextIndex] ?? 0, bytesBehind) !== undefined) break
+      if (endsRun(contexts[nextIndex] as Context, arrivals[nextIndex] ?? 0, bytesBehind)) break
       runBytes = bytesWithNext
     }
 

@@ -1,7 +1,7 @@
-import { hasGivenUp, Rejected, Slab, type Milliseconds } from '../core/index.ts'
+import { Rejected, Slab, type Milliseconds } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Run } from './operation-queue.ts'
-import { Shedding, type AbandonedWrite } from './shedding.ts'
+import { Shedding, type DecidedWrite } from './shedding.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,
@@ -63,9 +63,11 @@ const sampleSizeMax = 32
  * Holds the write operations that wait to be proposed. The owner of the queue calls `push` for each submitted
  * operation, and `take` whenever it may propose a command. If that command is lost, the owner calls `putBack`.
  *
- * There are two queues. The host program's internal operations, such as those that renew leases, go first. Client
+ * There are two main queues. The host program's internal operations, such as those that renew leases, go first. Client
  * operations keep their order, and are dropped if nobody would receive the response. A dropped operation is in no log,
  * so its client gets `Rejected`, which means that the operation was certainly not applied.
+ *
+ * A third queue is used only under overload. It holds the client operations that `Shedding` has deferred.
  *
  * Each operation comes with a `Context`, through which it is answered. The host's hook `callerOf` maps a context to the
  * waiting client, called the _caller_, which knows its own deadline and whether it has cancelled.
@@ -79,6 +81,7 @@ export class ProposalQueue<Context> {
   private readonly core: Core<Context>
   private readonly internal: OperationQueue<Context>
   private readonly clients: OperationQueue<Context>
+  private readonly deferred: OperationQueue<Context>
   /** Allocates the bytes of commands from larger blocks. */
   private readonly slab = new Slab()
   /**
@@ -98,41 +101,48 @@ export class ProposalQueue<Context> {
     this.core = core
     this.internal = new OperationQueue((bytes) => bytes > commandBytes)
     this.clients = new OperationQueue((bytes) => bytes > commandBytes || isTooLarge(bytes, this.clients.batchCount))
+    this.deferred = new OperationQueue((bytes) => bytes > commandBytes)
   }
 
   get count(): number {
-    return this.internal.count + this.clients.count
+    return this.internal.count + this.clients.count + this.deferred.count
   }
 
   /** The total size of the operations, without the length field that precedes each. */
   get bytes(): number {
-    return this.internal.bytes + this.clients.bytes - lengthBytes * this.count
+    return this.encodedBytes - lengthBytes * this.count
+  }
+
+  /** The total size of the operations, including their length fields. */
+  private get encodedBytes(): number {
+    return this.internal.bytes + this.clients.bytes + this.deferred.bytes
   }
 
   /** The mean size of the queued operations, including their length fields. */
   get meanOperationBytes(): number {
-    return (this.internal.bytes + this.clients.bytes) / Math.max(1, this.count)
+    return this.encodedBytes / Math.max(1, this.count)
   }
 
   /** The size of the next command, if nothing is dropped and nothing limits it. */
   get nextBytes(): number {
-    return this.internal.firstBatchBytes + this.clients.firstBatchBytes
+    return this.internal.firstBatchBytes + this.clients.firstBatchBytes + this.deferred.firstBatchBytes
   }
 
   /** Whether the operations do not fit in one command of this size. */
   exceeds(commandBytes: number): boolean {
-    return this.internal.batchCount > 1 || this.clients.batchCount > 1 || this.nextBytes > commandBytes
+    const hasSecondBatch = this.internal.batchCount > 1 || this.clients.batchCount > 1 || this.deferred.batchCount > 1
+    return hasSecondBatch || this.nextBytes > commandBytes
   }
 
   includes(context: Context): boolean {
-    return this.clients.includes(context)
+    return this.clients.includes(context) || this.deferred.includes(context)
   }
 
   /**
    * Queues a copy of the operation, or returns false if too many operations or bytes are waiting. `inFlight` describes
    * the operations that have left the queue, but are not decided yet.
    *
-   * For a client operation, both queues and `inFlight` count toward the limits. For an internal operation, only its own
+   * For a client operation, all queues and `inFlight` count toward the limits. For an internal operation, only its own
    * queue counts, so that clients cannot lock it out.
    */
   push(
@@ -159,7 +169,7 @@ export class ProposalQueue<Context> {
     const { commandBytes } = this.core.options.proposals
     const internal = this.takeRuns(this.internal, commandBytes, now)
     const hasRoomForClients = endOf(internal).offset <= sharedInternalBytes
-    const clients = hasRoomForClients ? this.takeRuns(this.clients, bytesMax, now) : []
+    const clients = hasRoomForClients ? this.takeClientRuns(bytesMax, now) : []
     const preface = internal.length + clients.length > 0 ? this.preface(now) : []
 
     const runs = [...preface, ...internal, ...clients]
@@ -175,8 +185,42 @@ export class ProposalQueue<Context> {
     }
   }
 
+  /** Takes client operations up to `bytesMax`. Those whose deferral is over are the oldest, so they go first. */
+  private takeClientRuns(bytesMax: number, now: Milliseconds): Run<Context>[] {
+    const resumed = this.deferred.count > 0 ? this.takeDeferredRuns(bytesMax, now) : []
+    return this.takeRuns(this.clients, bytesMax, now, resumed)
+  }
+
+  /** Takes the operations whose deferral is over, up to `bytesMax`. */
+  private takeDeferredRuns(bytesMax: number, now: Milliseconds): Run<Context>[] {
+    const { deferred } = this
+    // A deferral makes way for newer operations, so it is pointless if there are none.
+    const mayDefer = this.shedding.isActive(now) && this.clients.count > 0
+    const staysDeferred: Inspector<Context, boolean> = (context, arrival) =>
+      mayDefer && this.shouldDefer(context, now - arrival)
+    const endsRun: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
+      this.reasonToDropDeferred(context, now - arrival) !== undefined || staysDeferred(context, arrival, bytesBehind)
+
+    const runs: Run<Context>[] = []
+    let bytesLeft = bytesMax
+
+    for (;;) {
+      this.dropDeferred(now)
+      if (deferred.count === 0 || deferred.inspectFirst(staysDeferred)) return runs
+
+      const isCommandFull = runs.length > 0 && deferred.firstOperationBytes > bytesLeft
+      if (isCommandFull) return runs
+
+      // The bytes are copied, because deferring another operation may overwrite them before the command is built.
+      const run = deferred.take(bytesLeft, endsRun)
+      runs.push({ ...run, bytes: run.bytes.slice() })
+      bytesLeft -= run.bytes.length
+    }
+  }
+
   /**
-   * Takes operations up to `bytesMax`, and drops those on the way that should not be proposed.
+   * Adds operations to `runs` until those have `bytesMax`, and returns them. On the way, it drops or defers the
+   * operations that should not be proposed.
    *
    * A whole batch already has the size that suits the links, so the command ends after one. If a run is only part of a
    * batch, further runs fill up the command. With the batches [A B C] [D E] [F G], and enough room in `bytesMax`:
@@ -184,30 +228,42 @@ export class ProposalQueue<Context> {
    * - Normally the result is the one run [A B C].
    * - If B was cancelled, the result is the runs [A] [C] [D E]. The last of them is a whole batch, so F and G stay.
    */
-  private takeRuns(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
+  private takeRuns(
+    queue: OperationQueue<Context>,
+    bytesMax: number,
+    now: Milliseconds,
+    runs: Run<Context>[] = [],
+  ): Run<Context>[] {
     const isShedding = this.shedding.isActive(now)
-    const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) => {
-      // `bytesBehind` is the total size of the operations that are queued after this one. Dropping a write whose client
-      // still waits helps only if those can fill the command instead.
-      const mayShed = isShedding && bytesBehind >= bytesMax
-      return this.reasonToDrop(context, now - arrival, mayShed)
-    }
+    // `bytesBehind` is the total size of the operations that are queued after one. Passing over a write whose client
+    // still waits helps only if those can fill the command instead.
+    const mayShed = (bytesBehind: number): boolean => isShedding && bytesBehind >= bytesMax
+    const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
+      this.reasonToDrop(context, now - arrival, mayShed(bytesBehind))
+    const isToBeDeferred: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
+      mayShed(bytesBehind) && this.shouldDefer(context, now - arrival)
+    const endsRun: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
+      findDropReason(context, arrival, bytesBehind) !== undefined || isToBeDeferred(context, arrival, bytesBehind)
 
-    const runs: Run<Context>[] = []
-    let bytesLeft = bytesMax
+    let bytesLeft = bytesMax - endOf(runs).offset
 
     while (queue.count > 0) {
       this.dropFromFront(queue, findDropReason)
       if (queue.count === 0) break
+
+      if (isShedding && queue.inspectFirst(isToBeDeferred)) {
+        queue.moveFirstTo(this.deferred)
+        continue
+      }
 
       // The first operation is taken whatever its size.
       const isCommandFull = runs.length > 0 && queue.firstOperationBytes > bytesLeft
       if (isCommandFull) break
 
       // A batch is "cut" while some of its operations have left the queue and others have not. The run ends early at
-      // an operation that has a drop reason, which the next iteration then drops.
+      // an operation that the next iteration then drops or defers.
       const startsAtBatchStart = !queue.isFirstBatchCut
-      const run = queue.take(bytesLeft, findDropReason)
+      const run = queue.take(bytesLeft, endsRun)
       const endsAtBatchEnd = !queue.isFirstBatchCut
       runs.push(run)
       bytesLeft -= run.bytes.length
@@ -242,13 +298,21 @@ export class ProposalQueue<Context> {
     this.clients.putBack(copySection(clientStart))
   }
 
-  /** Returns undefined if the operation should stay. The result can be `predictedLate` only if `mayShed` is true. */
-  private reasonToDrop(context: Context, waited: Milliseconds, mayShed: boolean): DropReason | undefined {
+  /**
+   * Returns undefined if the operation should stay. The result can be `predictedLate` only if `mayShed` is true.
+   * `deferral` is the part of the wait that does not count toward the request timeout.
+   */
+  private reasonToDrop(
+    context: Context,
+    waited: Milliseconds,
+    mayShed: boolean,
+    deferral: Milliseconds = 0,
+  ): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
     // The option `patience` is the request timeout. While disks are slow, it is extended by `extraPatience`. That is
     // costly to compute, so it is read only once the plain timeout has passed.
     const requestTimeout = options.proposals.patience
-    const overdue = waited - requestTimeout
+    const overdue = waited - deferral - requestTimeout
     const isOverdue = overdue >= 0 && overdue >= syncTimes.extraPatience
     // If the host has blocked the leader, the result of that work may build on the operations that had to wait.
     if (isOverdue && !this.core.silence.isExpected) return 'pastRequestTimeout'
@@ -259,6 +323,26 @@ export class ProposalQueue<Context> {
     if (waited >= deadlineCheckAfter && (caller.timeLeft ?? Infinity) <= 0) return 'pastClientDeadline'
     if (caller.cancelled) return 'cancelled'
     return mayShed && this.shedding.isLate(caller, waited) ? 'predictedLate' : undefined
+  }
+
+  /** A deferral is the member's own choice, so it must not make the operation exceed the request timeout. */
+  private reasonToDropDeferred(context: Context, waited: Milliseconds): DropReason | undefined {
+    const mayShed = false
+    return this.reasonToDrop(context, waited, mayShed, this.shedding.deferralMax)
+  }
+
+  private shouldDefer(context: Context, waited: Milliseconds): boolean {
+    const caller = this.core.hooks.callerOf?.(context)
+    return caller !== undefined && this.shedding.shouldDefer(caller, waited)
+  }
+
+  /** Drops the oldest deferred operations if their callers have left, which shows that deferring is still needed. */
+  private dropDeferred(now: Milliseconds): void {
+    const { deferred, shedding } = this
+    const countBefore = deferred.count
+    this.dropFromFront(deferred, (context, arrival) => this.reasonToDropDeferred(context, now - arrival))
+
+    if (deferred.count < countBefore && shedding.isActive(now)) shedding.prolong(now)
   }
 
   /** Moves operations from the front of the queue to `dropped`, until it meets one that should stay. */
@@ -281,11 +365,11 @@ export class ProposalQueue<Context> {
     for (const queue of [this.internal, this.clients]) {
       this.dropFromFront(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, mayShed))
     }
+    this.dropDeferred(now)
   }
 
   dropAll(): void {
-    this.dropFromFront(this.internal, () => 'stopping')
-    this.dropFromFront(this.clients, () => 'stopping')
+    for (const queue of [this.internal, this.deferred, this.clients]) this.dropFromFront(queue, () => 'stopping')
   }
 
   /**
@@ -329,8 +413,8 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Called when a command that was taken from this queue is decided, before its clients get their responses. Tells
-   * `shedding` how many of them have already given up.
+   * Called when a command that was taken from this queue is decided, before its clients get their responses. Shows
+   * them to `shedding`, which looks for those that have already given up.
    */
   decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
     const { hooks } = this.core
@@ -341,14 +425,12 @@ export class ProposalQueue<Context> {
 
     // Ask a sample of the clients, evenly spread over the command.
     const step = Math.ceil((contexts.length - clientStart.index) / sampleSizeMax)
-    const givenUp: AbandonedWrite[] = []
-    let sampleSize = 0
+    const sample: DecidedWrite[] = []
     for (let i = clientStart.index; i < contexts.length; i += step) {
-      sampleSize++
       const caller = hooks.callerOf?.(contexts[i] as Context)
-      if (caller !== undefined && hasGivenUp(caller)) givenUp.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
+      if (caller !== undefined) sample.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
     }
-    this.shedding.decided(proposedAt, sampleSize, givenUp, now)
+    this.shedding.decided(proposedAt, sample, now)
   }
 }
 

@@ -1,7 +1,7 @@
 import { startTimeout } from 'synod/internal/runtime'
 
-/** How long to wait for the outcome of an abandoned write. A write is normally committed or times out sooner. */
-const abandonedMs = 10_000
+/** The outcome of an abandoned write is awaited for this much longer than the member's request timeout. */
+const marginMs = 3000
 
 /**
  * The writes whose clients have stopped waiting. Such a write may still be applied, so the audit log waits for its real
@@ -10,10 +10,16 @@ const abandonedMs = 10_000
 export class AbandonedWrites {
   /** The `giveUp` function of each write that is still waited for. */
   private readonly waiting = new Set<() => void>()
+  private readonly timeoutMs: number
+
+  /** A write is normally committed or times out within `requestTimeoutMs`. */
+  constructor(requestTimeoutMs: number) {
+    this.timeoutMs = requestTimeoutMs + marginMs
+  }
 
   /** Calls `giveUp` after a timeout. Returns a function that cancels this, to be called once the write is recorded. */
   waitFor(giveUp: () => void): () => void {
-    const timer = startTimeout(giveUp, abandonedMs)
+    const timer = startTimeout(giveUp, this.timeoutMs)
     this.waiting.add(giveUp)
 
     return () => {

@@ -1,6 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import type { Streaming, Unary } from 'synod/internal/grpc'
 import type { AuditLogSettings } from '../../config/audit-settings.ts'
+import { requestTimeoutOf } from '../../config/client-limits.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import type { StreamRpc, UnaryRpc } from '../../etcd/rpc-row.ts'
 import { fieldsOf, methodOf } from '../../etcd/summary-fields.ts'
@@ -35,7 +36,7 @@ export class AuditLog implements Monitor {
   private readonly recordsReads: boolean
   /** The filter of `--audit-log-prefixes`. */
   private readonly prefixes: AuditPrefixes
-  private readonly abandonedWrites = new AbandonedWrites()
+  private readonly abandonedWrites: AbandonedWrites
 
   constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile, log: Logger) {
     this.job = new SideJob('the audit log', log)
@@ -43,6 +44,7 @@ export class AuditLog implements Monitor {
     this.file = file
     this.recordsReads = reads
     this.prefixes = new AuditPrefixes(prefixes)
+    this.abandonedWrites = new AbandonedWrites(requestTimeoutOf(etcd.config))
   }
 
   /** How often a record could not be built or written. */

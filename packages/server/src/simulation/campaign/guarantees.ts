@@ -27,6 +27,7 @@ export const guarantees = [
   'clients notice that volumes were restored',
   'a link without faults carries a value once',
   'an overloaded cluster spends its capacity on writes that succeed',
+  'a patient client is not refused because of impatient ones',
   'every member catches up and serves reads',
   'nothing is left open after close',
   'a member stops within its grace period',

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect } from '@synod/client'
+import { connect, Rejected } from '@synod/client'
 import type { Client } from '@synod/client'
 import { present } from 'synod/internal/core'
+import { Code } from 'synod/internal/grpc'
 import { clientUrlOf } from '../member-configs.ts'
 import { checkEveryMember } from './links.ts'
 import { isFailure, root, violation } from './trial.ts'
@@ -9,6 +10,7 @@ import type { Trial } from './trial.ts'
 
 // A check of `synod simulate server`. An overloaded cluster can waste all of its capacity on writes whose callers have
 // already given up, so that almost none succeeds. It must refuse some writes instead, and complete the others in time.
+// But it must not refuse the writes of a patient client, which would have waited for them.
 //
 // A `Trial` is the run of one seed. Its methods `markInForce` and `count` assert nothing: they only record what the
 // seed has put to the test. The check fails by throwing a `violation`, which names the broken guarantee.
@@ -29,11 +31,20 @@ export interface Overload {
    * and the member cannot know in advance when that will be.
    */
   readonly hasDeadline: boolean
+  /**
+   * Whether each attempt opens a new connection, as after a timeout in HTTP/1.1. It is ignored with authentication,
+   * because the logins would add to the load.
+   */
+  readonly reconnects: boolean
 }
 
 const attemptsMax = 3
 const retryPauseMs = 100
 const measuredMs = 6000
+/** A timeout that is too long to matter. */
+const patientTimeoutMs = 60_000
+/** The time between two writes of the patient clients. */
+const patientIntervalMs = 500
 /** The share of its capacity that the cluster must spend on writes that succeed. */
 const goodputMin = 0.8
 /** The TTL of the bystander's lease. It is so short that the lease expires if its renewals wait behind the writes. */
@@ -56,8 +67,10 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
 
   // The burst, and then twice the capacity. The members begin to refuse writes only once the first writers have timed
   // out, so let a few timeouts pass before measuring.
+  const onsetMs = 3 * timeoutMs
   for (let i = 0; i < overload.burstSeconds * capacity; i++) void writers.write()
-  await writers.writeSteadily(2 * capacity, 3 * timeoutMs)
+  const patientWrites = writers.writePatiently(onsetMs + measuredMs)
+  await writers.writeSteadily(2 * capacity, onsetMs)
 
   // Measure the goodput: the writes per second that succeed while the overload goes on.
   const succeededBefore = writers.succeeded
@@ -71,6 +84,8 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
 
   // Back to the normal load. First let the last writers of the overload use up their retries.
   await writers.writeSteadily(capacity / 2, attemptsMax * timeoutMs)
+
+  checkPatientWrites(trial, await patientWrites)
 
   // From now on, no write may fail.
   const { finished } = await writers.writeSteadily(capacity / 2, 2000)
@@ -86,6 +101,17 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
   trial.count('overloads that the cluster had to serve')
 }
 
+/** `outcomes` has the error of each write of the patient clients, or undefined if it has succeeded. */
+function checkPatientWrites(trial: Trial, outcomes: readonly (Error | undefined)[]): void {
+  trial.markInForce('a patient client is not refused because of impatient ones')
+
+  const refusals = outcomes.filter((error) => error instanceof Rejected && error.code === Code.resourceExhausted)
+  if (refusals.length > 0) {
+    const details = `${refusals.length} of its ${outcomes.length} writes were refused: ${refusals[0]?.message}`
+    throw violation('a patient client is not refused because of impatient ones', details)
+  }
+}
+
 async function membersFor({ world }: Trial, { through }: Overload): Promise<readonly string[]> {
   if (through === 'all') return world.members
 
@@ -97,39 +123,83 @@ async function membersFor({ world }: Trial, { through }: Overload): Promise<read
 class Writers {
   /** How many writes have succeeded so far. */
   succeeded = 0
+  private readonly members: readonly string[]
+  private readonly hasUsers: boolean
   /** One client for each member. The writes use them in turn. */
   private readonly clients: readonly Client[]
+  /** Likewise, for the writes that are never given up. */
+  private readonly patientClients: readonly Client[]
   private readonly overload: Overload
   private readonly value: Uint8Array
   private started = 0
 
   constructor({ hasUsers }: Trial, members: readonly string[], overload: Overload) {
-    // A client sends its timeout to the member. To simulate a writer that sends none, make it too long to matter, and
-    // let `write` cancel the call with a signal instead.
-    const timeout = overload.hasDeadline ? overload.timeoutMs : 60_000
-    this.clients = members.map((member) => connect(clientUrlOf(member), { timeout, ...(hasUsers && { user: root }) }))
+    this.members = members
+    this.hasUsers = hasUsers
     this.overload = overload
     this.value = new Uint8Array(overload.valueBytes)
+    this.clients = members.map((member) => this.connectImpatiently(member))
+    this.patientClients = members.map((member) => this.connect(member, patientTimeoutMs))
+  }
+
+  private connect(member: string, timeout: number): Client {
+    return connect(clientUrlOf(member), { timeout, ...(this.hasUsers && { user: root }) })
+  }
+
+  private connectImpatiently(member: string): Client {
+    // A client sends its timeout to the member. To simulate a writer that sends none, make it too long to matter, and
+    // let `attempt` cancel the call with a signal instead.
+    const { hasDeadline, timeoutMs } = this.overload
+    return this.connect(member, hasDeadline ? timeoutMs : patientTimeoutMs)
   }
 
   /** Makes one write, with retries. Returns whether one of the attempts succeeded. */
   async write(): Promise<boolean> {
-    const { hasDeadline, timeoutMs } = this.overload
-    const client = present(this.clients[this.started % this.clients.length], 'there is a client for each member')
+    const memberIndex = this.started % this.members.length
     this.started++
 
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      try {
-        const options = hasDeadline ? {} : { signal: AbortSignal.timeout(timeoutMs) }
-        await client.put('overload', this.value, options)
-        this.succeeded++
-        return true
-      } catch (error) {
-        if (!isFailure(error)) throw error
-      }
+      const error = await this.attempt(memberIndex)
+      if (error === undefined) return true
       await sleep(retryPauseMs)
     }
     return false
+  }
+
+  private async attempt(memberIndex: number): Promise<Error | undefined> {
+    const { hasDeadline, timeoutMs, reconnects } = this.overload
+    const options = hasDeadline ? {} : { signal: AbortSignal.timeout(timeoutMs) }
+
+    if (reconnects && !this.hasUsers) {
+      await using newClient = this.connectImpatiently(present(this.members[memberIndex], 'the index is in range'))
+      return await this.put(newClient, options)
+    }
+    return this.put(present(this.clients[memberIndex], 'there is a client for each member'), options)
+  }
+
+  /** Returns the error, or undefined if the write has succeeded. */
+  private async put(client: Client, options: { signal?: AbortSignal } = {}): Promise<Error | undefined> {
+    try {
+      await client.put('overload', this.value, options)
+    } catch (error) {
+      if (isFailure(error)) return error
+      throw error
+    }
+
+    this.succeeded++
+    return undefined
+  }
+
+  /** Makes a few writes per second for this long, without retries. Returns their outcomes once all have ended. */
+  async writePatiently(durationMs: number): Promise<(Error | undefined)[]> {
+    const { patientClients } = this
+    const writes: Promise<Error | undefined>[] = []
+
+    for (let i = 0; i < durationMs / patientIntervalMs; i++) {
+      writes.push(this.put(present(patientClients[i % patientClients.length], 'there is a client for each member')))
+      await sleep(patientIntervalMs)
+    }
+    return Promise.all(writes)
   }
 
   /**
@@ -149,6 +219,6 @@ class Writers {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.clients.map(async (client) => client.close()))
+    await Promise.all([...this.clients, ...this.patientClients].map(async (client) => client.close()))
   }
 }

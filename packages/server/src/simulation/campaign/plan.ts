@@ -106,7 +106,9 @@ function drawOverload(random: RandomState): Overload {
     through: pick(random, ['leader', 'follower', 'all']),
     timeoutMs: pick(random, [2000, 3000]),
     // Whether the writers send their timeout along with each call.
-    hasDeadline: chance(random, 0.7),
+    hasDeadline: chance(random, 0.5),
+    // Whether each attempt opens a new connection.
+    reconnects: chance(random, 0.4),
   }
 }
 

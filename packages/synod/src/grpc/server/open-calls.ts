@@ -8,6 +8,7 @@ import { Answers, type Trailers } from './answers.ts'
 import { BackPressure, type AnyCall, type CallConnection } from './back-pressure.ts'
 import type { Call, CallOwner } from './call.ts'
 import type { MemoryClaim } from './memory-budget.ts'
+import { ConnectionLoad } from './overload.ts'
 import { PageWriter } from './page-writer.ts'
 import type { RequestHead } from './request.ts'
 import { ResponseBacklog } from './response-backlog.ts'
@@ -58,6 +59,8 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
    * `overloadRefusal`, which is the error to send.
    */
   private refusableCalls = 0
+  /** How those calls have ended recently. */
+  private readonly load = new ConnectionLoad()
   /** The calls whose handlers were waiting to send, and have yet to be told that they may continue. */
   private readonly writableCalls: AnyCall[] = []
 
@@ -89,7 +92,8 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     // A client that makes one call at a time is never refused. It does not cause the overload, and would rarely be
     // served if it had to compete with clients that make many calls at once.
     if (this.refusableCalls === 0) return false
-    if (!shared.overload.refuses(timeoutMs, connection.lastReceivedAt)) return false
+    if (!shared.overload.refuses(this.load, timeoutMs, refusal.timeoutMaxMs ?? Infinity, connection.lastReceivedAt))
+      return false
 
     // Count it as a call that started and ended at once.
     shared.counts.streamsOpened++
@@ -315,6 +319,7 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
       if (call.isStreaming) call.notifyCancelled()
     }
     this.backlog.dropDeferred()
+    this.shared.overload.closed(this.load)
   }
 
   /** Undoes `admit`, and frees the call's memory. */
@@ -328,7 +333,7 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     if (hasDeadline) this.callsWithDeadline--
     if (call.head.route?.overloadRefusal !== undefined) {
       this.refusableCalls--
-      this.shared.overload.ended(code, hasDeadline, 1000 * seconds)
+      this.shared.overload.ended(this.load, code, hasDeadline, 1000 * seconds)
     }
 
     this.pressure.release(call)

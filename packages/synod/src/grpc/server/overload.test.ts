@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { Code } from '../status.ts'
-import { Overload } from './overload.ts'
+import { ConnectionLoad, Overload } from './overload.ts'
 
 // An overload begins when many calls end unserved while the server is busy reading from its clients. It then allows
 // only as many open calls as it can serve in half of a new call's timeout.
 //
-// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds.
+// `refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds. Unless a
+// test names another connection, it arrives on the one whose calls were canceled.
 
 const endOfFirstSecond = 1000
 const shortlyAfter = 1100
@@ -24,91 +25,126 @@ interface FirstSecond {
   readonly hasDeadline?: boolean
 }
 
+/** An `Overload`, with the connection that puts it under load. */
+class LoadedServer {
+  readonly reading = { total: 0, isBehind: false }
+  readonly overload = new Overload(this.reading)
+  readonly connection = new ConnectionLoad()
+  /** How long the handler lets a call wait. */
+  timeoutMax = 7000
+
+  refuses(timeout: number | undefined, now: number, connection = this.connection): boolean {
+    return this.overload.refuses(connection, timeout, this.timeoutMax, now)
+  }
+
+  /**
+   * Ends a measured period, and begins the next. `Overload` has no timer, and does that only when a call arrives. So
+   * this method announces a call, and ignores whether it is refused.
+   */
+  judgeLoad(now: number): void {
+    this.refuses(undefined, now)
+  }
+
+  serve(count: number, { hasDeadline = true, connection = this.connection } = {}): void {
+    for (let i = 0; i < count; i++) this.overload.ended(connection, Code.ok, hasDeadline, servedAfterMs)
+  }
+}
+
 /**
  * Simulates the first second. It shows an overload if at least a fifth of its calls are canceled, and at least a fifth
  * of its time is spent on reading.
  *
  * The throughput is then estimated as 500 calls a second: the average of this second's 1,000 and the initial 0.
  */
-function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSecond): {
-  overload: Overload
-  reading: { isBehind: boolean }
-} {
-  const reading = { total: 0, isBehind: false }
-  const overload = new Overload(reading)
-  judgeLoad(overload, 0)
+function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSecond): LoadedServer {
+  const server = new LoadedServer()
+  const { overload, connection } = server
+  server.judgeLoad(0)
 
   for (let i = 0; i < openCalls + servedCalls + cancelled; i++) overload.opened()
-  serve(overload, servedCalls, { hasDeadline })
-  for (let i = 0; i < cancelled; i++) overload.ended(Code.cancelled, hasDeadline, cancelledAfterMs)
-  reading.total = readingMs
-  return { overload, reading }
-}
-
-/**
- * Ends a measured period, and begins the next. `Overload` has no timer, and does that only when a call arrives. So this
- * function announces a call, by default without a deadline, and ignores whether it is refused.
- */
-function judgeLoad(overload: Overload, now: number, timeoutOfCall?: number): void {
-  overload.refuses(timeoutOfCall, now)
-}
-
-function serve(overload: Overload, count: number, { hasDeadline = true } = {}): void {
-  for (let i = 0; i < count; i++) overload.ended(Code.ok, hasDeadline, servedAfterMs)
+  server.serve(servedCalls, { hasDeadline })
+  for (let i = 0; i < cancelled; i++) overload.ended(connection, Code.cancelled, hasDeadline, cancelledAfterMs)
+  server.reading.total = readingMs
+  return server
 }
 
 test('a long queue whose clients still wait is no overload', () => {
-  const { overload } = afterFirstSecond({ readingMs: 900, cancelled: 10 })
+  const server = afterFirstSecond({ readingMs: 900, cancelled: 10 })
 
-  expect(overload.refuses(100, endOfFirstSecond)).toBe(false)
+  expect(server.refuses(100, endOfFirstSecond)).toBe(false)
 })
 
 test('calls that end unserved while the thread has time are no overload', () => {
-  const { overload } = afterFirstSecond({ readingMs: 50, cancelled: 1000 })
+  const server = afterFirstSecond({ readingMs: 50, cancelled: 1000 })
 
-  expect(overload.refuses(100, endOfFirstSecond)).toBe(false)
+  expect(server.refuses(100, endOfFirstSecond)).toBe(false)
 })
 
 test('in an overload, a call is refused until the open ones take less than half of its timeout', () => {
-  const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
   // At 500 calls a second, the 2,000 open calls take four seconds.
-  expect(overload.refuses(2000, endOfFirstSecond)).toBe(true)
+  expect(server.refuses(2000, endOfFirstSecond)).toBe(true)
 
-  serve(overload, openCalls - 600)
+  server.serve(openCalls - 600)
 
   // The 600 open calls take 1,200 ms, which is more than half of the first timeout, and less than half of the second.
-  expect(overload.refuses(2000, shortlyAfter)).toBe(true)
-  expect(overload.refuses(3000, shortlyAfter)).toBe(false)
+  expect(server.refuses(2000, shortlyAfter)).toBe(true)
+  expect(server.refuses(3000, shortlyAfter)).toBe(false)
 })
 
-test('a call without a deadline is given the time after which clients cancel such calls', () => {
-  const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000, hasDeadline: false })
-  judgeLoad(overload, endOfFirstSecond)
+test('a call without a deadline is given the time after which such calls are canceled on its connection', () => {
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000, hasDeadline: false })
+  server.judgeLoad(endOfFirstSecond)
 
-  serve(overload, openCalls - 600, { hasDeadline: false })
+  server.serve(openCalls - 600, { hasDeadline: false })
 
   // The 600 open calls take 1,200 ms, which is too long for a client that cancels after `cancelledAfterMs`.
-  expect(overload.refuses(undefined, shortlyAfter)).toBe(true)
-  expect(overload.refuses(3000, shortlyAfter)).toBe(false)
+  expect(server.refuses(undefined, shortlyAfter)).toBe(true)
+  expect(server.refuses(3000, shortlyAfter)).toBe(false)
 })
 
 test('in an overload, calls that have piled up in the sockets are refused', () => {
-  const { overload, reading } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
-  judgeLoad(overload, endOfFirstSecond, 2000)
-  serve(overload, openCalls - 1)
-  expect(overload.refuses(2000, shortlyAfter)).toBe(false)
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
+  server.judgeLoad(endOfFirstSecond)
+  server.serve(openCalls - 1)
+  expect(server.refuses(2000, shortlyAfter)).toBe(false)
 
   // The server can no longer read requests as fast as they arrive.
-  reading.isBehind = true
+  server.reading.isBehind = true
 
-  expect(overload.refuses(2000, shortlyAfter)).toBe(true)
+  expect(server.refuses(2000, shortlyAfter)).toBe(true)
 })
 
 test('an overload ends a while after its last refusal', () => {
-  const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
 
   // Each refusal prolongs the overload by two seconds.
-  expect(overload.refuses(2000, endOfFirstSecond)).toBe(true)
-  expect(overload.refuses(2000, endOfFirstSecond + 1500)).toBe(true)
-  expect(overload.refuses(2000, endOfFirstSecond + 4000)).toBe(false)
+  expect(server.refuses(2000, endOfFirstSecond)).toBe(true)
+  expect(server.refuses(2000, endOfFirstSecond + 1500)).toBe(true)
+  expect(server.refuses(2000, endOfFirstSecond + 4000)).toBe(false)
+})
+
+test('a call on another connection is judged only by its own deadline', () => {
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000, hasDeadline: false })
+  server.reading.isBehind = true
+
+  // This connection has canceled one call too, but that is a small share of its calls.
+  const patient = new ConnectionLoad()
+  server.serve(10, { connection: patient })
+  server.overload.ended(patient, Code.cancelled, false, cancelledAfterMs)
+
+  // The open calls take four seconds.
+  expect(server.refuses(undefined, endOfFirstSecond, patient)).toBe(false)
+  expect(server.refuses(60_000, endOfFirstSecond, patient)).toBe(false)
+  expect(server.refuses(2000, endOfFirstSecond, patient)).toBe(true)
+})
+
+test('on a connection that loses calls, a long timeout counts only as far as the handler waits', () => {
+  const server = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
+  // The open calls take four seconds, which is more than half of 7 seconds.
+  expect(server.refuses(60_000, endOfFirstSecond)).toBe(true)
+
+  server.timeoutMax = 11_000
+
+  expect(server.refuses(60_000, shortlyAfter)).toBe(false)
 })

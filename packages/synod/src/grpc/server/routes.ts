@@ -15,11 +15,16 @@ export interface UnaryRoute {
   readonly trailers?: (taken: boolean) => Readonly<Record<string, string>>
   /**
    * Lets an overloaded server refuse this method's calls, with `Code.resourceExhausted` and this message and trailers.
-   * It suits only methods that wait for nothing but the server's own work.
+   * It suits only methods that wait for nothing but the server's own work. `timeoutMaxMs` is the time after which the
+   * handler itself gives up on a call, if there is one.
    *
    * @internal
    */
-  readonly overloadRefusal?: { readonly message: string; readonly trailers: Readonly<Record<string, string>> }
+  readonly overloadRefusal?: {
+    readonly message: string
+    readonly trailers: Readonly<Record<string, string>>
+    readonly timeoutMaxMs?: number
+  }
   /** Never set. It lets `route.stream` tell the two kinds of route apart. */
   readonly stream?: undefined
 }

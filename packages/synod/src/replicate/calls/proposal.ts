@@ -3,6 +3,9 @@ import type { ClientCall } from '../../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from '../abort.ts'
 import type { CallStats } from '../monitoring/call-stats.ts'
 
+/** The member's own calls that have a signal count as one connection. This object stands for it. */
+const ownCallsWithSignal = {}
+
 /** One call of `Proposer.propose`, through all its attempts: its command, and the promise that its caller waits for. */
 export class Proposal implements Caller {
   /** The encoded command. */
@@ -64,6 +67,16 @@ export class Proposal implements Caller {
    */
   get timeLeft(): number | undefined {
     return this.remote === undefined ? this.until - this.now() : this.remote.timeLeft
+  }
+
+  /** A call of the member's own that has no signal cannot be canceled, so other calls show nothing about it. */
+  get connection(): object | undefined {
+    if (this.remote !== undefined) return this.remote.connection
+    return this.signal === undefined ? this : ownCallsWithSignal
+  }
+
+  get mayBeOvertaken(): boolean {
+    return this.remote?.mayBeOvertaken === true
   }
 
   rejectOnAbort(signal: AbortSignal): void {

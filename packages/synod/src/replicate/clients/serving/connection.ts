@@ -48,6 +48,8 @@ const silenceMs = {
  */
 export class Connection {
   readonly channel: Channel<MemberMessage>
+  /** The number of commands that the client has sent on this connection. */
+  commandCount = 0
   private readonly socket: Socket
   private readonly parts: ConnectionParts
   private readonly share: Share
@@ -151,7 +153,9 @@ export class Connection {
     if (message.type === 'consumed') return this.calls.consumed(message.id, message.length)
 
     this.acceptNextId(message.id)
-    const call = new IncomingCall(message, clientId, head.length, value)
+    const call = new IncomingCall(message, clientId, this, head.length, value)
+    if (call.isCommand) this.commandCount++
+
     const rejection = this.reasonNotToBegin(call)
     if (rejection === undefined) void this.calls.serve(call)
     else this.respond('error', message.id, writeFailure(rejection))

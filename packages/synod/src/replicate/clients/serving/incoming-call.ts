@@ -14,6 +14,8 @@ export class IncomingCall implements Caller, Claim {
   readonly request: Request & { readonly id: number }
   /** The ID of the client. */
   readonly client: string
+  /** The connection on which the call has arrived, with the number of commands that it has carried so far. */
+  readonly connection: { readonly commandCount: number }
   /** The encoded input. */
   readonly input: string
   /** The length of the whole message: its head, which encodes `request`, and the input. */
@@ -30,9 +32,16 @@ export class IncomingCall implements Caller, Claim {
   /** When the client stops waiting, by `performance.now()`. Only the request for a command says how long it waits. */
   private readonly deadline: number | undefined
 
-  constructor(request: IncomingCall['request'], client: string, headLength: number, input: string) {
+  constructor(
+    request: IncomingCall['request'],
+    client: string,
+    connection: IncomingCall['connection'],
+    headLength: number,
+    input: string,
+  ) {
     this.request = request
     this.client = client
+    this.connection = connection
     this.input = input
     this.length = headLength + input.length
     this.inputSize = heapSizeOf(input)
@@ -44,6 +53,11 @@ export class IncomingCall implements Caller, Claim {
 
   get timeLeft(): number | undefined {
     return this.deadline === undefined ? undefined : this.deadline - performance.now()
+  }
+
+  /** A client's commands keep their order, so a command may be overtaken only if its connection has no other. */
+  get mayBeOvertaken(): boolean {
+    return this.connection.commandCount === 1
   }
 
   throwIfCancelled(): void {
