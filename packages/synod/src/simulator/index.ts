@@ -25,10 +25,11 @@ export {
   faultText,
   grouped,
   lastingFaultText,
+  restoreText,
   slowdownText,
 } from './plan/plan-text.ts'
-export { lastingFaultTypes, partitionShapes } from './plan/faults.ts'
-export type { Fault, FaultName, FaultType, LastingFault } from './plan/faults.ts'
+export { lastingFaultTypes, partitionShapes, restoreChanges, restoreLosses } from './plan/faults.ts'
+export type { Fault, FaultName, FaultType, LastingFault, Restore } from './plan/faults.ts'
 export { momentTexts, strikeText } from './plan/strike-text.ts'
 export { moments, roles } from './plan/strikes.ts'
 export type { Moment, Step, Strike } from './plan/strikes.ts'
@@ -48,6 +49,7 @@ export { shrink, sizeOf } from './plan/shrink.ts'
 export type { Shrunk, ShrinkOptions } from './plan/shrink.ts'
 export { roundTripWithProgress } from './slow-links.ts'
 export { storyOf } from './story.ts'
+export type { RestoreChecks, RestoreContext } from './phases/restore.ts'
 export type { Service } from './phases/service.ts'
 export type { Answer, Figure, Situation, SubjectRun } from './subject-run.ts'
 export type { Administration, AdministrationContext, RunContext, Subject } from './subject.ts'

@@ -7,6 +7,7 @@ import { InvariantWatcher } from './invariant-watcher.ts'
 import { checkProgress } from './phases/liveness.ts'
 import { declareOutageChecks, runOutage } from './phases/outage.ts'
 import type { Outcome, Violation } from './outcome.ts'
+import { declareRestoreChecks } from './phases/restore.ts'
 import { declareSlowdownChecks, runSlowdown } from './phases/slowdown.ts'
 import type { Plan } from './plan/plan.ts'
 import { EndlessInstant } from './plan/schedule.ts'
@@ -74,7 +75,7 @@ export function simulate<Simulated extends SimulatedNode, Node>(
  * - Safety: faults are injected, and all invariants are checked after every event.
  * - Liveness: the faults of a quorum of nodes, the core, are removed, and it must make progress. In some plans, a
  *   minority then gets lasting faults (an outage), or all disks become slow (a slowdown).
- * - Final checks of the clients' history.
+ * - Final checks of the clients' history. In some plans, a separate cluster then recovers from lost data (a restore).
  */
 export function beginRun<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -92,6 +93,7 @@ export function beginRun<Simulated extends SimulatedNode, Node>(
  * the plan: the fault injector, the clients, the administrator, and the striker for faults that events trigger.
  */
 export class Run<Simulated extends SimulatedNode, Node> {
+  private readonly subject: Subject<Simulated, Node>
   private readonly plan: Plan
   /** The subject's time scale, which is close to its timeouts. */
   private readonly pace: Milliseconds
@@ -141,6 +143,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     options: RunOptions,
     observer: Partial<RunObserver<Node>>,
   ) {
+    this.subject = subject
     this.plan = plan
     this.pace = subject.pace
     this.observer = observer
@@ -173,6 +176,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       declareOutageChecks(this.checkContext)
       declareSlowdownChecks(this.checkContext)
     }
+    if (subject.runRestore !== undefined) declareRestoreChecks(this.checkContext)
     for (const { name } of this.subjectRun.invariants) declareCheck(this.checkContext, name)
     this.watcher = new InvariantWatcher({
       invariants: this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name)),
@@ -266,6 +270,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.reportingExceptions(() => this.subjectRun.judge())
+    if (judged) this.checkRestore()
 
     // `fired` counts how often each type of fault or admin operation took effect. A planned type that never did is
     // reported as `silent`.
@@ -351,6 +356,16 @@ export class Run<Simulated extends SimulatedNode, Node> {
       this.healAll()
       runSlowdown({ ...this.finalPhaseContext(), slowdown, checks: declareSlowdownChecks(this.checkContext) })
     })
+  }
+
+  /** Runs the plan's restore, if it has one. */
+  private checkRestore(): void {
+    const { restore, seed } = this.plan
+    if (restore === undefined || this.violation !== undefined) return
+
+    const checks = declareRestoreChecks(this.checkContext)
+    const { log } = this.world.options
+    this.reportingExceptions(() => this.subject.runRestore?.({ restore, seed, checks, log, beat: () => this.beat?.() }))
   }
 
   /** Returns what both the outage and the slowdown need from this run. */

@@ -1,5 +1,12 @@
 import type { Milliseconds } from '../core/index.ts'
-import { adminOperationText, bottleneckText, deviationText, faultText, lastingFaultText } from './plan/plan-text.ts'
+import {
+  adminOperationText,
+  bottleneckText,
+  deviationText,
+  faultText,
+  lastingFaultText,
+  restoreText,
+} from './plan/plan-text.ts'
 import type { Plan } from './plan/plan.ts'
 import { strikeText } from './plan/strike-text.ts'
 import { simulate } from './run.ts'
@@ -44,6 +51,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
+    ...(plan.restore === undefined ? [] : [`afterwards, ${restoreText(plan.restore)}`]),
   ]
 
   // Drop the planned events that the run did not reach. The sort is stable, so a planned event stays before the log

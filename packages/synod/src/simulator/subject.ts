@@ -9,11 +9,13 @@
 // 3. In some plans, an _outage_ (lasting faults at a minority of the nodes) or a _slowdown_ (all disks become slow).
 //    The cluster must keep serving, which the simulator checks through a `Service`.
 // 4. The final checks, such as linearizability.
+// 5. In some plans, a _restore_: a separate cluster recovers from a loss of records on most voters.
 //
 // In the type parameters, `Simulated` is the process on a simulated machine, and `Node` is the view of that process
 // which invariants receive.
 
 import type { Milliseconds, NodeId, RandomState } from '../core/index.ts'
+import type { RestoreContext } from './phases/restore.ts'
 import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
 import type { World } from './world.ts'
@@ -68,6 +70,8 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
    * whose plans only rarely have the settings that the slowdown's checks need.
    */
   needsSlowdown?(plan: Pick<Plan, 'settings' | 'errands'>): boolean
+  /** @internal Runs and checks a restore. Without it, no plan has one. */
+  runRestore?(context: RestoreContext): void
   /** @internal Whether some plans have strikes (scripted faults). If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
   /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */

@@ -13,7 +13,7 @@ import {
   drawSharedSlowDisks,
   faultTypes,
 } from './plan/draw-faults.ts'
-import { drawFinalPhase } from './plan/draw-final-phase.ts'
+import { drawFinalPhase, drawRestore } from './plan/draw-final-phase.ts'
 import { delayUntilAFault, drawOperations } from './plan/draw-operations.ts'
 import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
 import { between, chance, Draws, pick, roundUpToTenth, shuffled, type Duration } from './plan/draws.ts'
@@ -138,6 +138,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     // The time limit of the liveness check.
     patience: subject.pace * 40,
     ...finalPhase,
+    ...drawRestore(subject, draws, without),
   }
 
   return alignFaultsWithOperations(subject, draws, plan, without)

@@ -4,6 +4,7 @@ import {
   durationText,
   grouped,
   lastingFaultText,
+  restoreText,
   slowdownText,
   valueText,
 } from 'synod/internal/simulator'
@@ -11,7 +12,7 @@ import type { Bottleneck, Plan } from 'synod/internal/simulator'
 
 // Describes the setup of one run of `synod simulate`, from its plan. A plan's `bottlenecks` are links, disks and state
 // machines that are slow for the whole run. The `outage` of a minority and the `slowdown` of all disks are extra phases
-// at the end of the run.
+// at the end of the run, and so is the `restore` of a separate cluster.
 
 /** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
 const listedBottlenecksMax = 12
@@ -20,7 +21,16 @@ const listedBottlenecksMax = 12
 export function headingText(
   plan: Pick<
     Plan,
-    'nodes' | 'duration' | 'latency' | 'syncTime' | 'settings' | 'seed' | 'bottlenecks' | 'outage' | 'slowdown'
+    | 'nodes'
+    | 'duration'
+    | 'latency'
+    | 'syncTime'
+    | 'settings'
+    | 'seed'
+    | 'bottlenecks'
+    | 'outage'
+    | 'slowdown'
+    | 'restore'
   >,
 ): string {
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
@@ -32,6 +42,7 @@ export function headingText(
   if (settings !== null) lines.push(`settings: ${valueText(settings)}`)
   for (const fault of outage) lines.push(`in the final outage, ${lastingFaultText(fault)}`)
   if (slowdown !== undefined) lines.push(`at the end, ${slowdownText(slowdown)}`)
+  if (plan.restore !== undefined) lines.push(`afterwards, ${restoreText(plan.restore)}`)
 
   return indented(lines)
 }

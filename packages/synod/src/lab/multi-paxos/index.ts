@@ -1,10 +1,11 @@
-import { defaultMultiPaxosOptions } from '../../protocols/multi-paxos/index.ts'
+import { defaultMultiPaxosOptions, MultiPaxos, multiPaxosCodec } from '../../protocols/multi-paxos/index.ts'
 import { judgeHistory } from '../log-engine/checks/judge-history.ts'
+import { runRestore } from '../log-engine/restore/run-restore.ts'
 import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { explorableMultiPaxos } from './multi-paxos-model.ts'
-import { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
+import { drawSettings, multiPaxosJudgedBy, optionsOf } from './multi-paxos-subject.ts'
 
 export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
 
@@ -12,10 +13,14 @@ export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
  * Multi-Paxos for the simulator. `judgeHistory` checks that the clients' operations are linearizable, and
  * `WatchesAndLocks` adds the clients that use watches, leases and locks.
  */
-export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = multiPaxosJudgedBy(
-  judgeHistory,
-  WatchesAndLocks,
-)
+export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = {
+  ...multiPaxosJudgedBy(judgeHistory, WatchesAndLocks),
+  runRestore: (context) =>
+    runRestore(
+      { drawSettings, codec: multiPaxosCodec, create: (env, settings) => new MultiPaxos(env, optionsOf(settings)) },
+      context,
+    ),
+}
 
 /** The entry for Multi-Paxos in the registry, from which `synod simulate` and `synod explore` take their protocols. */
 export const multiPaxosEntry: ProtocolEntry = {

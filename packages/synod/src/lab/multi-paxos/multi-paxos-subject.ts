@@ -46,11 +46,12 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   // `alpha` is also the most slots that may be undecided at a time, so one disk sync can decide no more commands.
   commandsPerSync: (settings) => optionsOf(settings).alpha,
   // Creates the object through which the invariants see one member.
-  observe: (id, settings) => new ObservedMultiPaxos(id, failoverTiming(optionsOf(settings))),
+  observe: (id, settings) => new ObservedMultiPaxos(id, optionsOf(settings)),
 }
 
-function optionsOf(settings: unknown): MultiPaxosOptions {
-  return { ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }
+/** The engine's options in a run with these settings. */
+export function optionsOf(settings: unknown): MultiPaxosOptions {
+  return failoverTiming({ ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos })
 }
 
 /**
@@ -75,7 +76,7 @@ export function multiPaxosJudgedBy(
 }
 
 /** Draws small limits and short intervals as well as production's, so that short runs reach them. */
-function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
+export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
   const drawOneOf = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
   const segmentBytes = drawSegmentBytes(stream, nodes)

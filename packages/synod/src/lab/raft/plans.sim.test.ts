@@ -78,7 +78,13 @@ describe('a plan', () => {
       // Apart from faults, client operations and bottlenecks (slow links, disks and state machines), the two plans are
       // the same.
       const { faults, operations, bottlenecks } = whole
-      const ignored = { faults: undefined, operations: undefined, bottlenecks: undefined, errands: undefined }
+      const ignored = {
+        restore: undefined,
+        faults: undefined,
+        operations: undefined,
+        bottlenecks: undefined,
+        errands: undefined,
+      }
       expect({ ...without, ...ignored }).toEqual({ ...whole, ...ignored })
 
       // The smaller plan has no bottleneck or fault that the whole plan lacks.

@@ -42,8 +42,12 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   membershipSituations,
   isRepairReport: ({ type }) => type === 'tellTerm',
   // Creates the object through which the invariants see one member.
-  observe: (id, settings) =>
-    new ObservedRaft(id, failoverTiming({ ...defaultRaftOptions, ...(settings as RaftSettings).raft })),
+  observe: (id, settings) => new ObservedRaft(id, optionsOf(settings)),
+}
+
+/** The engine's options in a run with these settings. */
+export function optionsOf(settings: unknown): RaftOptions {
+  return failoverTiming({ ...defaultRaftOptions, ...(settings as RaftSettings).raft })
 }
 
 /**
@@ -68,7 +72,7 @@ export function raftJudgedBy(
 }
 
 /** Draws small limits and short intervals as well as production's, so that short runs reach them. */
-function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
+export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
   const drawOneOf = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
   const snapshotEntries = drawOneOf([20, 50, 200, 100_000])

@@ -1,7 +1,7 @@
 import type { Milliseconds } from '../../core/index.ts'
 import { faultTypes } from './draw-faults.ts'
 import { between, chance, pick, type Draws } from './draws.ts'
-import { lastingFaultTypes, type LastingFault, type Slowdown } from './faults.ts'
+import { lastingFaultTypes, restoreChanges, type LastingFault, type Restore, type Slowdown } from './faults.ts'
 import type { Plan } from './plan.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
@@ -60,4 +60,23 @@ function drawSlowdown(draws: Draws, pace: Milliseconds, probability: number): Sl
   const stream = draws.for('swarm: slowdown')
   if (!chance(stream, probability)) return undefined
   return { syncTime: Math.round(pace * between(stream, 0.5, 3)), crashesLeader: chance(stream, 0.5) }
+}
+
+/**
+ * Two plans in five end with a restore, if the subject can run one. Its older copies count as the fault `revert`, and
+ * its lost snapshots as `truncation`.
+ */
+export function drawRestore<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  without: readonly string[] | 'all',
+): Pick<Plan, 'restore'> {
+  const stream = draws.for('swarm: restore')
+  if (subject.runRestore === undefined || without === 'all' || !chance(stream, 0.4)) return {}
+
+  const loss = chance(stream, 0.6) ? 'copies' : 'snapshots'
+  if (without.includes(loss === 'copies' ? 'revert' : 'truncation')) return {}
+
+  const restore: Restore = { loss, change: without.includes('errands') ? 'none' : pick(stream, restoreChanges) }
+  return { restore }
 }

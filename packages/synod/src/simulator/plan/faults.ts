@@ -132,6 +132,17 @@ export interface Slowdown {
   readonly crashesLeader: boolean
 }
 
+export const restoreLosses = ['copies', 'snapshots'] as const
+export const restoreChanges = ['none', 'removal', 'replacement'] as const
+
+/** A loss of records on most voters, after which the operator allows a recovery. The seed determines the details. */
+export interface Restore {
+  /** Either all volumes are replaced by older `copies`, or a majority loses its `snapshots`. */
+  readonly loss: (typeof restoreLosses)[number]
+  /** What happens to one voter before that. */
+  readonly change: (typeof restoreChanges)[number]
+}
+
 /** A name under which faults are counted: a `FaultType`, the effect of a power failure on a write, or clock skew. */
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 

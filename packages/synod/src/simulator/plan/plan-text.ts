@@ -3,7 +3,7 @@
 
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
-import type { Fault, LastingFault, Slowdown } from './faults.ts'
+import type { Fault, LastingFault, Restore, Slowdown } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
 
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
@@ -85,6 +85,13 @@ export function lastingFaultText({ type, role }: LastingFault): string {
 /** Describes a slowdown: `all syncs take up to 1500 ms, and the leader crashes`. */
 export function slowdownText({ syncTime, crashesLeader }: Slowdown): string {
   return `all syncs take up to ${syncTime} ms${crashesLeader ? ', and the leader crashes' : ''}`
+}
+
+/** Describes a restore: `a new cluster removes a voter, and is restored from older copies`. */
+export function restoreText({ loss, change }: Restore): string {
+  const changeTexts = { none: '', removal: 'removes a voter, and ', replacement: 'replaces a voter, and ' }
+  const lossTexts = { copies: 'is restored from older copies', snapshots: 'loses the snapshots of most voters' }
+  return `a new cluster ${changeTexts[change]}${lossTexts[loss]}`
 }
 
 /** Describes a bottleneck: `a – b adds 80 ms to a round trip, and carries 10 Mbit/s`. */

@@ -1,7 +1,7 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
-import type { Fault, LastingFault, Slowdown } from './faults.ts'
+import type { Fault, LastingFault, Restore, Slowdown } from './faults.ts'
 import type { Strike } from './strikes.ts'
 import type { Deviation } from '../virtual/virtual-link.ts'
 
@@ -76,6 +76,8 @@ export interface Plan {
   readonly outage?: readonly LastingFault[]
   /** Slow disks for all nodes, after the liveness check and any outage. The cluster must keep serving. */
   readonly slowdown?: Slowdown | undefined
+  /** @internal A recovery from a loss of records on most voters, on a separate cluster after the final checks. */
+  readonly restore?: Restore | undefined
   /**
    * Set by `readArtefact` if the plan comes from a replay file of one of these older formats. The members then have the
    * default settings of the release that wrote the file, so that the run can be reproduced.

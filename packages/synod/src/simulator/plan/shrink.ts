@@ -182,14 +182,15 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   /**
-   * Removes all bottlenecks, faults or admin operations of one type at a time. It also tries without the two phases
-   * that may end a run: the `slowdown` of all disks, and each lasting fault of the `outage`.
+   * Removes all bottlenecks, faults or admin operations of one type at a time. It also tries without the phases
+   * that may end a run: the `slowdown` of all disks, each lasting fault of the `outage`, and the `restore`.
    */
   private removeWholeTypes(): void {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
       this.tryChange({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
     }
     if (this.plan.slowdown !== undefined) this.tryChange({ slowdown: undefined })
+    if (this.plan.restore !== undefined) this.tryChange({ restore: undefined })
     for (const fault of this.plan.outage ?? []) {
       this.tryChange({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
     }

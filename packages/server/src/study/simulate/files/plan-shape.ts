@@ -1,4 +1,4 @@
-import { lastingFaultTypes } from 'synod/internal/simulator'
+import { lastingFaultTypes, restoreChanges, restoreLosses } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import { distribution, faultsOn, linkBetween, timeMax, time } from './fault-shapes.ts'
 import { integer, isObject, list, number, object, oneOf, parse } from './json-shape.ts'
@@ -80,6 +80,8 @@ export function checkPlan(
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
     // A last phase in which all disks are slow.
     slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
+    // A recovery from a loss of records on most voters, after the final checks.
+    restore: v.optional(object({ loss: oneOf(restoreLosses), change: oneOf(restoreChanges) })),
   })
   parse(where, shape, plan)
 }

@@ -25,6 +25,9 @@ export const checkMeanings: ReadonlyMap<string, string> = new Map(
     'a cluster of slow disks serves': 'writes succeed while all disks are slow, also after the leader has crashed',
     'a cluster of slow disks keeps its leader':
       'no member steps down or turns clients away for a problem that all share',
+    'a restored cluster continues': 'it accepts writes again once the operator has allowed a recovery',
+    'a recovery keeps a prefix of the history': 'no acknowledged write survives without the earlier ones',
+    'damaged voters elect no stale one': 'a majority that loses its snapshots loses no acknowledged write',
     'the disk tells what a member knows': "a member's journal matches its state in memory",
 
     // Raft
