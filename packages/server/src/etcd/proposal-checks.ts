@@ -1,6 +1,6 @@
 import { present, type FaultModel } from 'synod/internal/core'
-import { Budget, levels, levelTooLow, raiseTo, rowOf, withoutCaller } from 'synod/internal/store'
-import type { Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
+import { Budget, confusesRanges, levelOfRule, levels, levelTooLow, raiseTo, rowOf, withoutCaller } from 'synod/internal/store'
+import type { BareOperation, Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
 import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.ts'
 import type { OpenedMember } from './opened-member.ts'
 
@@ -25,18 +25,25 @@ const ignoreOutcome: StoreContext = { applied: () => {}, readable: () => {}, fai
  * is refused, or undefined if it may be proposed.
  */
 export function checkAndRaiseLevel(member: Proposer, operation: Operation): StoreError | undefined {
-  // An operation may be wrapped with the name of its user. `rowOf` looks up the requirements of the one inside: the
-  // cluster level that it needs (0 for none), and its limits.
+  // An operation may be wrapped with the name of its user. `rowOf` looks up the limits of the one inside.
   const bare = withoutCaller(operation)
-  const { level, budget } = rowOf(bare)
+  const { budget } = rowOf(bare)
 
   // The storage quota does not count everything that takes memory, such as users. `Budget` has the limits for those
   // things. It also adds up the work of the operations that it sees, so a new one judges this operation alone.
   const overBudget = budget.isOutsideQuota === true ? new Budget().refuse(member.store, bare) : undefined
   if (overBudget !== undefined) return overBudget
 
+  const level = levelNeeded(member.store, bare)
   const needsHigherLevel = level > 0 && level > member.store.level
   return needsHigherLevel ? raiseFor(member, operation, level) : undefined
+}
+
+/** The cluster level that the operation needs in the store's current state, or 0 for none. */
+function levelNeeded(store: Store, operation: BareOperation): number {
+  // A raise prevents a downgrade, so only the rare change that would go wrong at a lower level causes this one.
+  const needsExactRanges = operation.type === 'users' && confusesRanges(store.users.roles, operation.change)
+  return needsExactRanges ? levelOfRule('exact-ranges') : rowOf(operation).level
 }
 
 /**
@@ -46,7 +53,8 @@ export function checkAndRaiseLevel(member: Proposer, operation: Operation): Stor
  * - An `implicit` level needs no entry in the log. It is enough that all members support it.
  * - An `automatic` level is raised by the leader, as soon as all members support it.
  * - Any other level is raised here, by proposing an entry. The operation follows that entry without waiting for it.
- *   That is safe: if the raise is lost or overtaken, every member rejects the operation.
+ *   That is safe: if the raise is lost or overtaken, every member rejects the operation. A change to a
+ *   permission is applied at the lower level instead, and its result reports what that has done.
  */
 function raiseFor(member: Proposer, operation: Operation, level: number): StoreError | undefined {
   const { store } = member

@@ -1,7 +1,7 @@
 import { assert } from 'synod/internal/core'
 import type { Caller, Failure } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
-import { errors } from 'synod/internal/store'
+import { errors, removedOtherPermission } from 'synod/internal/store'
 import type {
   BareOperation,
   OperationResult,
@@ -84,10 +84,11 @@ export class WriteCall implements StoreContext, Caller {
   }
 
   protected respond(result: OperationResult): void {
-    // In this one case, the write was applied although its result is an error: the real result is unavailable. So the
-    // client must not be told that it was rejected, and `failInDoubt` reports the outcome as unknown.
-    if (result === errors.appliedWithoutAnswer) return failInDoubt(this.call, result)
-    if (result.type === 'error') return refuse(this.call, result)
+    if (result.type === 'error') {
+      // After these two errors, the write has been applied, so the client must not be told that it was rejected.
+      const wasApplied = result === errors.appliedWithoutAnswer || result === removedOtherPermission
+      return wasApplied ? failInDoubt(this.call, result) : refuse(this.call, result)
+    }
 
     try {
       this.sendResult(result)

@@ -7,12 +7,12 @@ import { key, memberAt, put, startCluster, type Release } from '../fixtures/etcd
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { importNextRelease } from '../fixtures/next-release.ts'
 
-// The cluster level says which operations the members may put in the log. This release supports levels up to 2. A member
+// The cluster level says which operations the members may put in the log. This release supports levels up to 3. A member
 // that is asked for an operation of a higher level first logs a `raiseLevel`, provided that all members support that
 // level. From then on, an older release can no longer read the data.
 //
 // Goal: this release is ready for a further level. Method: real members run this release, or a "next release": a copy
-// of it that has level 3. `startCluster` starts one member for each given release, at level 2. `member.start` restarts
+// of it that has level 4. `startCluster` starts one member for each given release, at level 2. `member.start` restarts
 // a member with a release, and `supportedLevels` lists the members' highest levels as that member knows them.
 
 const nextRelease = await importNextRelease<Release>('member/server.ts')
@@ -20,7 +20,7 @@ const nextSalvage = await importNextRelease<typeof thisSalvage>('snapshots/salva
 
 /** Only the next release has this operation. It rewrites a key with its value, and has the result of a put. */
 const touch = { type: 'touch', key } as unknown as Operation
-const tooNew = 'the cluster is at level 3, but this release supports levels up to 2'
+const tooNew = 'the cluster is at level 4, but this release supports levels up to 3'
 
 test('a level is raised only when it is used and all members support it, and they can go back until then', async () => {
   const members = await startCluster([nextRelease, thisRelease])
@@ -36,17 +36,17 @@ test('a level is raised only when it is used and all members support it, and the
 
   // An upgrade alone raises nothing, so the second member can go back to this release.
   await second.start(nextRelease)
-  await expect.poll(() => first.supportedLevels()).toBe('3 3')
+  await expect.poll(() => first.supportedLevels()).toBe('4 4')
   await second.start(thisRelease)
-  await expect.poll(() => first.supportedLevels()).toBe('2 3')
+  await expect.poll(() => first.supportedLevels()).toBe('3 4')
   expect(await second.submit(put)).toMatchObject({ type: 'put' })
 
   // The first use raises the level.
   await second.start(nextRelease)
-  await expect.poll(() => first.supportedLevels()).toBe('3 3')
+  await expect.poll(() => first.supportedLevels()).toBe('4 4')
   expect(first.local.store.level).toBe(2)
   expect(await first.submit(touch)).toMatchObject({ type: 'put' })
-  await expect.poll(() => second.local.store.level).toBe(3)
+  await expect.poll(() => second.local.store.level).toBe(4)
 })
 
 test('a request without permission does not raise the level', async () => {
@@ -92,19 +92,19 @@ test.each([
 
   await member.start(nextRelease)
   await expect.poll(() => member.local.store.revision).toBe(revision)
-  expect(member.local.store.level).toBe(3)
+  expect(member.local.store.level).toBe(4)
 })
 
 test('under PBFT, a faulty member can neither halt a member of this release nor split the releases', async () => {
   const members = await startCluster([nextRelease, nextRelease, nextRelease, thisRelease], { engine: 'pbft' })
   const faulty = memberAt(members, 0)
   const behind = memberAt(members, 3)
-  await expect.poll(() => faulty.supportedLevels()).toBe('2 3 3 3')
+  await expect.poll(() => faulty.supportedLevels()).toBe('3 4 4 4')
   const { revision } = faulty.local.store
 
   // A faulty member can skip the checks that come before a proposal, so each member must check again when it applies an
   // entry. First, it proposes raises that not all members support.
-  expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: grpcCodes.failedPrecondition })
+  expect(await faulty.submit({ type: 'raiseLevel', level: 4 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
 
   // Then it puts a `touch` directly into the log, without a raise. The member that is behind must keep working.
@@ -115,12 +115,12 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   const touched = await new Promise((resolve) =>
     faulty.local.replica.submit(encodedTouch, { applied: resolve, failed: resolve, readable: () => {} }),
   )
-  expect(touched).toMatchObject({ message: expect.stringContaining('needs cluster level 3, but the level is 2') })
+  expect(touched).toMatchObject({ message: expect.stringContaining('needs cluster level 4, but the level is 2') })
   expect(await behind.submit(put)).toMatchObject({ revision: revision + 1 })
 
   // Once all members support the level, the same raise is admitted.
   await behind.start(nextRelease)
-  await expect.poll(() => faulty.supportedLevels()).toBe('3 3 3 3')
+  await expect.poll(() => faulty.supportedLevels()).toBe('4 4 4 4')
   expect(await faulty.submit(touch)).toMatchObject({ revision: revision + 2 })
   expect(await behind.submit(put)).toMatchObject({ revision: revision + 3 })
 
@@ -128,5 +128,5 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   await new Promise((resolve) => behind.local.replica.recordCommitIndex(resolve))
   await behind.stop()
   const { machine } = await nextSalvage.salvageDirectory(behind.options.dataDir, 'pbft')
-  expect(machine.store).toMatchObject({ level: 3, revision: revision + 3 })
+  expect(machine.store).toMatchObject({ level: 4, revision: revision + 3 })
 })

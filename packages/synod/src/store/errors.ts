@@ -166,3 +166,12 @@ export function raiseRefused(level: number): StoreError {
 export function malformedOperation(reason: string): StoreError {
   return error(internal, `synod: the operation could not be read and was not applied: ${reason}`)
 }
+
+/**
+ * The result of a change to a permission that was applied without the rule `exact-ranges`, and has therefore removed a
+ * permission for another range. This is not a rejection.
+ */
+export const removedOtherPermission: StoreError = error(
+  internal,
+  "synod: the change was applied, but it has removed the role's permission for a similar range, which was granted at about the same time: list the role's permissions, and grant the missing one again",
+)

@@ -16,8 +16,10 @@ import type { RaiseLevelOperation, UpgradeOperation } from './operations/operati
  *   can continue from there.
  * - `compacted-deletions`: a snapshot includes the deletions that were made in the revision of the last compaction,
  *   because a watch may start at that revision.
+ * - `exact-ranges`: a role's permissions are told apart by both ends of their key ranges. Without this rule, a few
+ *   different ranges are taken for one (see auth/permission-ranges.ts).
  */
-export type LevelRule = 'lease-checkpoints' | 'compacted-deletions'
+export type LevelRule = 'lease-checkpoints' | 'compacted-deletions' | 'exact-ranges'
 
 /** Describes one level, as a row of the table `levels`. A row must not change once it is released. */
 export interface LevelRow {
@@ -51,6 +53,7 @@ export const levels: readonly LevelRow[] = [
     rules: ['lease-checkpoints', 'compacted-deletions'],
     feature: 'store-5',
   },
+  { release: '0.3.0', adds: 'telling similar permissions apart', raise: 'on-demand', rules: ['exact-ranges'] },
 ]
 
 /** The highest level that this release supports. */
@@ -65,6 +68,11 @@ export const lastLegacyLevel = 2
 /** Whether the rule is in force at this level: it has begun at this level or a lower one. */
 export function hasRule(level: number, rule: LevelRule): boolean {
   return levels.some(({ rules }, since) => since <= level && rules?.includes(rule) === true)
+}
+
+/** The level at which the rule begins. */
+export function levelOfRule(rule: LevelRule): number {
+  return levels.findIndex(({ rules }) => rules?.includes(rule) === true)
 }
 
 /** The level that a store has without any raise: the first change to its users takes it to level 1. */

@@ -9,8 +9,9 @@ import type {
   TxnRequest,
   TxnResult,
 } from '../wire/requests.ts'
+import { confusesRanges, hasSameJoinedText, isSameRange } from './auth/permission-ranges.ts'
 import { Users } from './auth/users.ts'
-import { errors, type StoreError } from './errors.ts'
+import { errors, removedOtherPermission, type StoreError } from './errors.ts'
 import type { Change, KeyId, Place } from './key.ts'
 import { Leases, type Lease } from './leases/leases.ts'
 import { hasRule, impliedLevel, lastLegacyLevel, requireSupported, type LevelRule } from './levels.ts'
@@ -476,11 +477,15 @@ export class Store {
   }
 
   private changeUsers(change: UsersChange): OperationResult {
-    const refused = this.users.change(change)
+    // A proposer raises the level if it sees that the change needs that. It cannot see a concurrent change, though.
+    const hasExactRanges = this.hasRule('exact-ranges')
+    const removesAnother = !hasExactRanges && confusesRanges(this.users.roles, change)
+
+    const refused = this.users.changeWith(change, hasExactRanges ? isSameRange : hasSameJoinedText)
     if (refused !== undefined) return refused
 
     this.observer?.usersChanged?.()
-    return { type: 'users', revision: this.revision }
+    return removesAnother ? removedOtherPermission : { type: 'users', revision: this.revision }
   }
 
   private changeAlarm(operation: AlarmOperation): OperationResult {

@@ -1,9 +1,10 @@
 import type { Unary } from 'synod/internal/grpc'
-import { errors, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
+import { confusesRanges, errors, isSameRange, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
 import type { Permission } from 'synod/internal/store'
 import { noBytes } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
 import { refuse } from '../failures.ts'
+import { tryToCatchUp } from '../reads.ts'
 import type { Rule } from './access.ts'
 import { proposeChange, readUsers, type Parts } from './auth-state.ts'
 
@@ -26,6 +27,9 @@ export function roleDelete(etcd: Parts, call: Unary, message: Uint8Array): void 
   proposeChange(etcd, call, { type: 'roleDelete', name })
 }
 
+// The cluster level that a change to a permission needs depends on the role's other permissions (see `confusesRanges`).
+// Another member may have just granted one, so the next two handlers catch up first.
+
 export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Array): void {
   // The decoded keys point into the message, whose buffer will be reused, so a copy is decoded.
   const { name: role, perm: permission } = decode('AuthRoleGrantPermissionRequest', message.slice())
@@ -35,12 +39,25 @@ export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Arra
   const isKnownType = type >= 0 && type <= permissionTypes.readWrite
   if (!isKnownType || !isValidKeyRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
 
-  proposeChange(etcd, call, { type: 'permissionAdd', role, permission: type, key, rangeEnd })
+  const change = { type: 'permissionAdd', role, permission: type, key, rangeEnd } as const
+  tryToCatchUp(etcd.member, () => proposeChange(etcd, call, change))
 }
 
 export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const request = decode('AuthRoleRevokePermissionRequest', message)
-  proposeChange(etcd, call, { type: 'permissionRemove', ...request })
+  const request = decode('AuthRoleRevokePermissionRequest', message.slice())
+  const change = { type: 'permissionRemove', ...request } as const
+
+  tryToCatchUp(etcd.member, () => {
+    const mayRaiseLevel = confusesRanges(etcd.member.store.users.roles, change)
+    if (!mayRaiseLevel) return proposeChange(etcd, call, change)
+
+    // A raise cannot be undone, so a revocation that is going to fail must not cause one.
+    readUsers(etcd, call, refuseRoot, ({ roles }) => {
+      const isGranted = roles.get(change.role)?.permissions.some((granted) => isSameRange(granted, change)) === true
+      if (isGranted) proposeChange(etcd, call, change)
+      else refuse(call, errors.permissionNotGranted)
+    })
+  })
 }
 
 /**

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
-import { errors, permissionTypes, Store, type Operation } from '../index.ts'
+import { errors, permissionTypes, removedOtherPermission, Store, type Operation } from '../index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 import {
   allow,
@@ -110,4 +110,35 @@ test('the oldest session ends when there are more than 100,000', () => {
 
   expect(users.sessions.size).toBe(100_000)
   expect(users.sessions.has('0')).toBe(false)
+})
+
+// Releases up to 0.2.0 take these two ranges for one. Both are in alice's role after the other three.
+const grantOfFirst = allow('alice', permissionTypes.read, 'x', 'yyyyyyyyyyz1')
+const grantOfSimilar = allow('alice', permissionTypes.read, 'xyyyyyyyyyy', 'z')
+
+/** The start of each range that alice's role has got since `storeWithUsers`. */
+function addedRanges(store: Store): string[] {
+  const { permissions } = present(store.users.roles.get('alice'), 'the role exists')
+  return permissions.slice(3).map(({ key }) => Buffer.from(key).toString())
+}
+
+test('from level 3, similar ranges are granted and revoked separately', () => {
+  const store = storeWithUsers()
+  store.apply({ type: 'raiseLevel', level: 3 })
+  const revocation = change({ type: 'permissionRemove', role: 'alice', key: bytes('x'), rangeEnd: bytes('yyyyyyyyyyz1') })
+
+  expect([grantOfFirst, grantOfSimilar].map((grant) => applyAs(store, 'root', grant))).toEqual(['ok', 'ok'])
+  expect(addedRanges(restored(snapshotOf(store)))).toEqual(['x', 'xyyyyyyyyyy'])
+
+  expect(applyAs(store, 'root', revocation)).toBe('ok')
+  expect(addedRanges(store)).toEqual(['xyyyyyyyyyy'])
+})
+
+test('below level 3, a similar range replaces the other as in 0.2.0, and the result says so', () => {
+  const store = storeWithUsers()
+  applyAs(store, 'root', grantOfFirst)
+
+  expect(applyAs(store, 'root', grantOfSimilar)).toBe(removedOtherPermission.message)
+
+  expect(addedRanges(store)).toEqual(['xyyyyyyyyyy'])
 })

@@ -1,8 +1,9 @@
 import { errors } from '../errors.ts'
 import type { StoreError } from '../errors.ts'
 import { KeyRanges } from './key-ranges.ts'
-import { interval, keyText } from '../mvcc/key-text.ts'
+import { interval } from '../mvcc/key-text.ts'
 import type { SessionOperation, UsersChange } from '../operations/operation-types.ts'
+import { byRange, isSameRange, type RangeComparison } from './permission-ranges.ts'
 import type { Permission, Role, Session, User } from './user-records.ts'
 import { bytesOfUserRoles } from './users-size.ts'
 
@@ -94,13 +95,22 @@ export class Users {
 
   /** Applies an administrator's change, or returns the reason for rejecting it. */
   change(change: UsersChange): StoreError | undefined {
+    return this.changeWith(change, isSameRange)
+  }
+
+  /**
+   * Like `change`, with the given comparison for the ranges of permissions.
+   *
+   * @internal
+   */
+  changeWith(change: UsersChange, isSame: RangeComparison): StoreError | undefined {
     const revisionBefore = this.revision
-    const error = this.applyChange(change)
+    const error = this.applyChange(change, isSame)
     if (this.revision !== revisionBefore) this.clearRightsCache()
     return error
   }
 
-  private applyChange(change: UsersChange): StoreError | undefined {
+  private applyChange(change: UsersChange, isSame: RangeComparison): StoreError | undefined {
     switch (change.type) {
       case 'enable':
         return this.enable()
@@ -126,7 +136,7 @@ export class Users {
         return this.deleteRole(change.name)
       case 'permissionAdd':
       case 'permissionRemove':
-        return this.changePermission(change)
+        return this.changePermission(change, isSame)
     }
   }
 
@@ -216,13 +226,13 @@ export class Users {
 
   private changePermission(
     change: UsersChange & { readonly type: 'permissionAdd' | 'permissionRemove' },
+    isSame: RangeComparison,
   ): StoreError | undefined {
     const role = this.roles.get(change.role)
     if (role === undefined) return errors.roleNotFound
 
     // A role has at most one permission for each range, so a new one replaces the old.
-    const changedRange = rangeIdOf(change)
-    const others = role.permissions.filter((permission) => rangeIdOf(permission) !== changedRange)
+    const others = role.permissions.filter((permission) => !isSame(permission, change))
     if (change.type === 'permissionRemove') {
       if (others.length === role.permissions.length) return errors.permissionNotGranted
       return this.setRole({ ...role, permissions: others })
@@ -266,30 +276,6 @@ function deletesUserOrRevokesRootRole(change: UsersChange): boolean {
   return change.type === 'userDelete' || (change.type === 'userRoleRemove' && change.role === rootName)
 }
 
-/** A range of keys, from `key` up to but excluding `rangeEnd`. */
-type Range = Pick<Permission, 'key' | 'rangeEnd'>
-
 function rangesOf(permissions: readonly Permission[]): KeyRanges {
   return new KeyRanges(permissions.map(({ key, rangeEnd }) => interval(key, rangeEnd)))
-}
-
-/**
- * Returns a string by which ranges are compared: the key, the end, and the key's length in decimal. Without the length,
- * the range from "a" to "bc" and the range from "ab" to "c" would both give "abc".
- *
- * Different ranges can still get the same string, because nothing separates the end from the length. A key of 1 byte
- * with an end that ends in "1" can collide with a key of 11 bytes: the range from "a" to "bcdefghijkz1" and the range
- * from "abcdefghijk" to "z" both give "abcdefghijkz11". A change to the permission for one of them then replaces or
- * removes that for the other. Changing this needs a new cluster level, because all members must apply a change alike.
- */
-function rangeIdOf({ key, rangeEnd }: Range): string {
-  return `${keyText(key)}${keyText(rangeEnd)}${key.length}`
-}
-
-/** Orders ranges by start, and then by end. It never returns 0, because no two of a role's ranges are equal. */
-function byRange(a: Range, b: Range): number {
-  const keyOfA = keyText(a.key)
-  const keyOfB = keyText(b.key)
-  if (keyOfA !== keyOfB) return keyOfA < keyOfB ? -1 : 1
-  return keyText(a.rangeEnd) < keyText(b.rangeEnd) ? -1 : 1
 }
