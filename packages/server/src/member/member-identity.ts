@@ -60,6 +60,11 @@ export function addressBookOf({ cluster, signing }: ServerConfig): AddressBook {
   return Object.fromEntries(entries)
 }
 
+/** This member's peer URLs according to its flags. There are none if the flags were removed after the first start. */
+export function advertisedPeerUrls({ self, hasDefaultPeerUrl }: ServerConfig): readonly string[] {
+  return hasDefaultPeerUrl ? [] : peerUrlsOf(self)
+}
+
 /** Determines this member's identity. Throws a `CommandError` that says what to do. */
 export async function identifyMember(
   config: ServerConfig,

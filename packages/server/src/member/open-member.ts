@@ -14,7 +14,7 @@ import { checkListenAddresses } from './listening.ts'
 import { ApplyMeters } from '../observe/metrics/applying.ts'
 import { PeerWatch } from '../etcd/cluster/peer-watch.ts'
 import { keysOf } from './member-keys.ts'
-import { addressBookOf, explainRemoval, identifyMember } from './member-identity.ts'
+import { addressBookOf, advertisedPeerUrls, explainRemoval, identifyMember } from './member-identity.ts'
 import { SlowLog } from '../observe/slow-log.ts'
 import { assemble } from './assemble-member.ts'
 import { awaitQuorum } from './await-quorum.ts'
@@ -59,6 +59,7 @@ export async function openMember(
     alsoListen: config.otherPeerAddresses.map((at) => ({ port: at.port, host: listenHost(at, config) })),
     // The peers' addresses, as the configuration gives them.
     given: addressBookOf(config),
+    advertisedUrls: advertisedPeerUrls(config),
     electionTimeout: config.electionTimeout,
     tls,
     log,

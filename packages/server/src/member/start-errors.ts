@@ -5,7 +5,7 @@ import { HaltedAtStart, StartFailed } from 'synod/internal/runtime'
 import type { ServerConfig } from '../config/server-config.ts'
 import { CommandError, exitCodes } from '../base/exit.ts'
 import { wrongKey } from './member-keys.ts'
-import { hasOtherInitialMembers } from './member-identity.ts'
+import { advertisedPeerUrls, hasOtherInitialMembers } from './member-identity.ts'
 
 // The errors with which a member refuses to start. Each tells the operator which flag or directory is at fault.
 
@@ -50,6 +50,28 @@ export function checkDirectory(
         "since the first start, and is used only to find the members' current addresses",
     )
   }
+
+  warnIfMoved(config, identity, readContact(contacts[self]).peerUrls, log)
+}
+
+/**
+ * Warns if the membership has none of the peer URLs in the flags. The member's handshakes tell its peers where it is,
+ * but releases up to 0.2.0 ignore that, and a certificate that names only hosts is refused at an unrecorded address.
+ */
+function warnIfMoved(config: ServerConfig, identity: MemberIdentity, recorded: readonly string[], log: Logger): void {
+  const advertised = advertisedPeerUrls(config)
+  const hasMoved = advertised.length > 0 && recorded.length > 0 && !advertised.some((url) => recorded.includes(url))
+  if (!hasMoved) return
+
+  // Otherwise the flags may be the ones that are out of date, and publishing them would undo a `member update`.
+  const publishesItself = hasOtherInitialMembers(config, identity)
+  const condition = publishesItself
+    ? 'The member will record the new address itself. If it finds no leader'
+    : 'If the settings are right'
+  log.warn(
+    `this member's peer address is ${advertised.join()} in its settings, but ${recorded.join()} in its copy of the ` +
+      `membership. ${condition}, run: synod member update ${config.name} --peer-urls ${advertised.join()}`,
+  )
 }
 
 /** Turns an error that the operator can fix into one that names the flag. */

@@ -35,6 +35,12 @@ export interface StartMemberOptions {
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** The peer URLs that the operator has configured. They are tried if the URLs that the cluster has recorded fail. */
   readonly given?: AddressBook
+  /**
+   * This member's peer URLs according to its settings. If the membership has others, its peers are told to try these.
+   *
+   * @internal
+   */
+  readonly advertisedUrls?: readonly string[] | undefined
   /** Required if this member listens with TLS, or connects to a peer with TLS. */
   readonly tls?: PeerTls | undefined
   readonly log: Logger

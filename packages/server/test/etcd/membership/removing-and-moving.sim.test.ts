@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { askHttp } from '../../fixtures/ask-http.ts'
 import { listMembers } from '../../fixtures/membership/listed-members.ts'
-import { simulateMembers } from '../../fixtures/simulated-cluster.ts'
+import { simulateMembers, type SimulatedCluster } from '../../fixtures/simulated-cluster.ts'
 
 // Goal: the cluster follows when a member is removed, or moves to another address. Method: simulated members, numbered
 // from 1. `cluster.ask(n, method, request)` calls member n.
@@ -64,4 +64,44 @@ test('pitfall E10: peer addresses come from the membership, not from the flags o
     await moved.start({ ...moved.flags, listenPeerUrls: moved.peerUrl })
     await cluster.member(2).stop()
     await cluster.until(async () => 'header' in (await cluster.ask(3, 'KV/Put', { key: btoa('a'), value: btoa('1') })))
+  }))
+
+/** Restarts a member at new ports. Only its own flags have them, and nobody calls MemberUpdate. */
+async function move(cluster: SimulatedCluster, number: number, initialClusterState: 'new' | 'existing'): Promise<void> {
+  const member = cluster.member(number)
+  await member.stop()
+  await member.plan()
+
+  const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+  await member.start({ initialCluster, initialClusterState })
+}
+
+async function untilWritable(cluster: SimulatedCluster, number: number): Promise<void> {
+  const put = async (): Promise<object> => cluster.ask(number, 'KV/Put', { key: btoa('a'), value: btoa('1') })
+  // An attempt without a leader takes several seconds.
+  for (let attempt = 1; attempt < 3; attempt++) if ('header' in (await put())) return
+  expect(await put()).toHaveProperty('header')
+}
+
+test.each(['raft', 'multi-paxos'] as const)('%s: members can be moved one at a time, without MemberUpdate', (engine) =>
+  simulateMembers(3, { engine }, async (cluster) => {
+    for (const number of [1, 2, 3]) {
+      await move(cluster, number, 'new')
+      await untilWritable(cluster, number)
+    }
+
+    await sleep(2000)
+    const listedUrls = (await listMembers(cluster)).flatMap(({ peerURLs }) => peerURLs)
+    expect(new Set(listedUrls)).toEqual(new Set(cluster.members.map(({ peerUrl }) => peerUrl)))
+  }),
+)
+
+test('a moved member that cannot tell whether its flags are current serves, and leaves the membership alone', () =>
+  simulateMembers(3, {}, async (cluster) => {
+    const oldUrl = cluster.member(3).peerUrl
+
+    await move(cluster, 3, 'existing')
+
+    await untilWritable(cluster, 3)
+    expect(await listMembers(cluster)).toContainEqual(expect.objectContaining({ name: 'm3', peerURLs: [oldUrl] }))
   }))

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { createServer, type Server, type Socket } from 'node:net'
 import { withSwitches } from '../../core/index.ts'
 import type { Channel, Links, Logger, NodeId } from '../../core/index.ts'
+import { movedUrlsIn, withMovedUrls } from '../../member/index.ts'
 import { keepAlive, startInterval } from '../../platform/index.ts'
 import type { GuardedHost } from '../guarded-host.ts'
 import { systemFailure } from '../system-error.ts'
@@ -32,6 +33,12 @@ export interface TransportOptions {
   readonly tls?: PeerTls | undefined
   /** Peer URLs that the operator has configured. They are tried in addition to those in the membership. */
   readonly given?: AddressBook
+  /**
+   * This member's peer URLs according to its settings. If the membership has others, its peers are told to try these.
+   *
+   * @internal
+   */
+  readonly advertisedUrls?: readonly string[] | undefined
   readonly log: Logger
   readonly random: () => number
   /** Replaces some of the defaults, mostly for tests. */
@@ -74,6 +81,8 @@ export class Transport implements Links {
   private context: TransportContext | undefined
   /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
+  /** The URLs to which each peer has moved, according to its last accepted greeting. */
+  private readonly movedUrls = new Map<NodeId, readonly string[]>()
   private ticker: NodeJS.Timeout | undefined
   private readonly warnings: ConnectionWarnings
   private ticks = 0
@@ -90,8 +99,11 @@ export class Transport implements Links {
     this.tlsServers = new TlsServers(this.limits, this.warnings)
     this.incoming = new IncomingConnections({
       warnings: this.warnings,
-      // The peer is evidently running, so there is no point in waiting before dialing it again.
-      onAccepted: (from, channel) => this.outgoing.get(from)?.[channel].endBackoff(),
+      onAccepted: (from, channel, contact) => {
+        this.learnMovedUrls(from, movedUrlsIn(contact))
+        // The peer is evidently running, so there is no point in waiting before dialing it again.
+        this.outgoing.get(from)?.[channel].endBackoff()
+      },
       onDisconnected: (from) => options.host.disconnected(from),
     })
   }
@@ -99,8 +111,8 @@ export class Transport implements Links {
   /** Listens, connects to its peers, and returns the port; throws `StartFailed` if the address cannot be used. */
   async start(identity: Identity): Promise<number> {
     const { limits, traffic } = this
-    const { tls } = this.options
-    const contact = (): string => this.contacts[identity.id] ?? ''
+    const { tls, advertisedUrls = [] } = this.options
+    const contact = (): string => withMovedUrls(this.contacts[identity.id] ?? '', advertisedUrls)
     const authentication = tls === undefined ? undefined : this.authenticationOf(identity, tls)
     // A member may have certificates for dialing its peers, and still listen without TLS.
     const incomingAuthentication = this.options.listen.secure === true ? authentication : undefined
@@ -197,12 +209,30 @@ export class Transport implements Links {
     for (const id of this.outgoing.keys()) {
       if (id in contacts) continue
       this.disconnect(id)
+      this.movedUrls.delete(id)
       if (this.options.forgetsFormerPeers === true) this.traffic.peers.delete(id)
     }
 
-    for (const [id, contact] of Object.entries(contacts)) {
-      if (id !== context.identity.id) this.updateConnections(id, peerOf(id, contact, this.options.given), context)
+    for (const id of Object.keys(contacts)) {
+      if (id !== context.identity.id) this.updateConnections(id, this.peerWithId(id), context)
     }
+  }
+
+  private peerWithId(id: NodeId): Peer | undefined {
+    return peerOf(id, this.contacts[id] ?? '', this.options.given, this.movedUrls.get(id))
+  }
+
+  /**
+   * Adds the URLs to those at which a peer is dialed. Its connections stay, because its published address may still
+   * work. A wrong URL does no harm, since every connection checks whom it has reached.
+   */
+  private learnMovedUrls(id: NodeId, urls: readonly string[]): void {
+    const channels = this.outgoing.get(id)
+    if (channels === undefined) return
+
+    this.movedUrls.set(id, urls)
+    const peer = this.peerWithId(id)
+    if (peer !== undefined) for (const connection of Object.values(channels)) connection.peer = peer
   }
 
   /** Closes the connections to a peer gracefully, so frames that are queued for it are still sent. */
