@@ -214,4 +214,5 @@ func main() {
 	elections(ctx, client)
 	transfers(ctx, client)
 	watch(ctx, client)
+	endings(client)
 }

@@ -9,6 +9,9 @@ import { requestTooLarge, serverStopped, statusOf, timedOut, tooManyRequests, ty
 // After a failed write, a client must know whether it may safely retry, and etcd's status codes do not say that. So
 // Synod adds a trailer with the outcome. `refuse` reports that the request was certainly not applied, and
 // `failInDoubt` that it may have been. The other functions choose between these two.
+//
+// Once any step of a call has written, `refuse` must no longer be used. "A write is never repeated" in
+// docs/concepts/guarantees.md lists the endings that remain, and test/etcd/write-endings.sim.test.ts checks them.
 
 /**
  * For these rejections, Synod's own explanation is appended to etcd's message, besides being sent in a trailer. etcd's
@@ -24,6 +27,9 @@ const internal = 13
 const outcomeTrailer = 'synod-outcome'
 /** The trailer with details that etcd's messages lack, such as numbers. */
 const reasonTrailer = 'synod-reason'
+
+/** The trailers of a call whose request may have been applied. */
+export const unknownOutcome: Readonly<Record<string, string>> = { [outcomeTrailer]: 'unknown' }
 
 /** A unary call or a stream. */
 type FailableCall = Pick<Unary, 'fail'>
@@ -61,7 +67,7 @@ export function outcomeTrailersOf(kind: 'read' | 'write', reachedHandler: boolea
 
 /** Ends a call whose request may have been applied, or may still be. */
 export function failInDoubt(call: FailableCall, { code, message }: Status): void {
-  call.fail(code, message, { [outcomeTrailer]: 'unknown' })
+  call.fail(code, message, unknownOutcome)
 }
 
 /**

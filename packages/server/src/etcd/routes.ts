@@ -49,6 +49,7 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
     },
     // If the gRPC server fails the call itself, these trailers tell the client whether a write may have been applied.
     trailers: (reachedHandler) => outcomeTrailersOf(kind, reachedHandler),
+    isReadOnly: kind === 'read',
     // With `overloadRefusal`, the gRPC server may refuse this RPC's calls while it is overloaded.
     ...(rpc.isSheddable === true && {
       overloadRefusal: { ...overloadRefusal, timeoutMaxMs: requestTimeoutOf(etcd.config) },

@@ -14,6 +14,7 @@ export interface Status {
 
 // gRPC status codes.
 const cancelled = 1
+const unknown = 2
 const invalidArgument = 3
 const notFound = 5
 const resourceExhausted = 8
@@ -32,7 +33,12 @@ export const badKey: Status = {
   code: invalidArgument,
   message: 'etcdserver: the new member needs a public key of its own',
 }
-export const memberNotFound: Status = { code: notFound, message: 'etcdserver: member not found' }
+const memberNotFound: Status = { code: notFound, message: 'etcdserver: member not found' }
+/** etcd has no such error. Its code must not be one of those that mean a rejection. */
+export const removedBeforeVoting: Status = {
+  code: unknown,
+  message: 'synod: the member was added, but was removed again before it became a voter',
+}
 export const urlTaken: Status = { code: failedPrecondition, message: 'etcdserver: Peer URLs already exists' }
 export const notLeader: Status = { code: failedPrecondition, message: 'etcdserver: not leader' }
 export const badTransferee: Status = { code: failedPrecondition, message: 'etcdserver: bad leader transferee' }

@@ -10,8 +10,8 @@ import { hexadecimal, memberWithKey } from '../../base/identity.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
 import type { Needs } from '../parts.ts'
-import { failCall, refuse } from '../failures.ts'
-import { badKey, invalidUrls, memberNotFound, urlTaken } from '../statuses.ts'
+import { failCall, failInDoubt, refuse } from '../failures.ts'
+import { badKey, invalidUrls, removedBeforeVoting, urlTaken } from '../statuses.ts'
 import { readLinearizable } from '../reads.ts'
 
 // The handlers of etcdserverpb.Cluster. The API has member IDs as 64-bit integers, and the engine as hexadecimal
@@ -112,7 +112,7 @@ function waitUntilVoter(etcd: Parts, call: Unary, id: NodeId, answer: () => void
 
   const { voters, learners } = etcd.member.replica.status.committedMembership
   if (voters.includes(id)) return answer()
-  if (!learners.includes(id)) return refuse(call, memberNotFound)
+  if (!learners.includes(id)) return failInDoubt(call, removedBeforeVoting)
 
   setTimeout(() => waitUntilVoter(etcd, call, id, answer), voterPollMs).unref()
 }

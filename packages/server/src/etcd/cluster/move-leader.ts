@@ -7,7 +7,7 @@ import { hexadecimal } from '../../base/identity.ts'
 import { decode } from '../../proto/codec.ts'
 import { noBytes } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
-import { refuse } from '../failures.ts'
+import { failInDoubt, refuse } from '../failures.ts'
 import { badTransferee, notLeader, slowTransfer } from '../statuses.ts'
 
 // The handler of Maintenance/MoveLeader.
@@ -40,7 +40,7 @@ export function moveLeader(etcd: Needs<'config' | 'member'>, call: Unary, messag
     if (replica.status.leader === target) return call.respond(noBytes)
 
     // `refuse` would tell the client that nothing has happened, but the target may still take over later.
-    if (performance.now() > deadline) return call.fail(slowTransfer.code, slowTransfer.message)
+    if (performance.now() > deadline) return failInDoubt(call, slowTransfer)
 
     setTimeout(poll, leaderPollMs).unref()
   }

@@ -9,7 +9,7 @@ import type {
 } from 'synod/internal/store'
 import type { ProtoWriter } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
-import { answerNow, failCall, refuse } from '../failures.ts'
+import { answerNow, failCall, refuse, unknownOutcome } from '../failures.ts'
 import { requestTooLarge } from '../statuses.ts'
 import type { Status } from '../statuses.ts'
 import { chooseLeaseId } from '../lease/lease-service.ts'
@@ -37,15 +37,22 @@ export class DelegatedCall {
   readonly etcd: LockParts
   /** The client's gRPC call. */
   readonly unary: Unary
-  /** Stands in for `unary` when the call fails, and replaces the code with UNKNOWN. */
-  private readonly unknownCodeCall: Pick<Unary, 'fail'>
+  /** Stands in for `unary` when the call fails. See `failUnary`. */
+  private readonly failingCall: Pick<Unary, 'fail'>
   /** Whether the member created this call's lease. If so, the client learns the lease's ID only from the response. */
   memberCreatedLease = false
+  /** Whether a step has left something in the store, such as a lease or a key. The call can then not be rejected. */
+  hasTakenEffect = false
 
   constructor(etcd: LockParts, unary: Unary) {
     this.etcd = etcd
     this.unary = unary
-    this.unknownCodeCall = { fail: (_, message, trailers) => unary.fail(Code.unknown, message, trailers) }
+    this.failingCall = { fail: (_, message, trailers) => this.failUnary(message, trailers) }
+  }
+
+  /** Ends the client's call with the error of one step. `trailers` have that step's outcome, and not the call's. */
+  private failUnary(message: string, trailers?: Readonly<Record<string, string>>): void {
+    this.unary.fail(Code.unknown, message, this.hasTakenEffect ? { ...trailers, ...unknownOutcome } : trailers)
   }
 
   /**
@@ -70,7 +77,7 @@ export class DelegatedCall {
       // Only reads use this callback.
       readable: () => {},
       failed: (failure) => {
-        failCall(this.unknownCodeCall, failure, 'write')
+        failCall(this.failingCall, failure, 'write')
         failed()
       },
     })
@@ -93,7 +100,7 @@ export class DelegatedCall {
    */
   read(readable: () => void, failed: () => void = () => {}): void {
     this.etcd.member.read(readable, (failure) => {
-      failCall(this.unknownCodeCall, failure, 'read')
+      failCall(this.failingCall, failure, 'read')
       failed()
     })
   }
@@ -104,7 +111,10 @@ export class DelegatedCall {
 
     const id = chooseLeaseId()
     this.memberCreatedLease = true
-    this.submit({ type: 'leaseGrant', id, ttlSeconds: ownLeaseTtl }, () => then(id))
+    this.submit({ type: 'leaseGrant', id, ttlSeconds: ownLeaseTtl }, () => {
+      this.hasTakenEffect = true
+      then(id)
+    })
   }
 
   /** Returns true if the caller may read these keys. Otherwise refuses the call and returns false. */
@@ -116,16 +126,18 @@ export class DelegatedCall {
 
   /** Ends the client's call with this status's message, and with the code UNKNOWN. */
   refuse(status: Status): void {
-    refuse(this.unknownCodeCall, status)
+    refuse(this.failingCall, status)
   }
 
   /** Sends the response. Its header has `revision`, and `write` encodes its other fields, if there are any. */
   respond(revision: number, write: (out: ProtoWriter) => void = () => {}): void {
     const { etcd, unary } = this
-    // `answerNow` runs the function, and fails the call if the response is too long.
-    answerNow(unary, () => {
+    const send = (): void => {
       write(etcd.responses.begin())
       unary.respond(etcd.responses.finish(revision))
-    })
+    }
+
+    // `answerNow` fails the call if the response is too long.
+    answerNow(unary, send, this.hasTakenEffect ? 'write' : 'read')
   }
 }

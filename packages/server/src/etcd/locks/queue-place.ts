@@ -103,6 +103,8 @@ export class QueuePlace implements WaitingCall {
         const [firstResponse] = result.type === 'txn' ? result.responses : []
         const existing = firstResponse?.type === 'range' ? firstResponse.kvs[0] : undefined
         this.createdAt = existing?.createRevision ?? result.revision
+        // Even a key from an earlier attempt counts, because it may get the lock whatever becomes of this call.
+        call.hasTakenEffect = true
         then(result.revision, existing)
       },
       // The request has failed, and `call` tells the client.

@@ -264,7 +264,7 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
 
   /** Ends a call whose response has begun. Only RST_STREAM can tell the client that the rest is missing. */
   resetCall(call: AnyCall, code: number): void {
-    this.connection.sendRstStream(call.id, ErrorCode.cancel)
+    this.connection.sendRstStream(call.id, resetCodeOf(call))
     // `remoteClosed` means that the client has finished sending. If it has not, its frames in flight must be ignored.
     // Setting the flag keeps `close` from sending a second RST_STREAM.
     if (!call.remoteClosed) this.connection.rememberClosed(call.id)
@@ -340,4 +340,14 @@ export class OpenCalls implements CallOwner, StreamCallOwner {
     if (!call.isStreaming) call.body = undefined
     call.closed()
   }
+}
+
+/**
+ * The error code with which a call is reset in mid-response. Clients take CANCEL as an invitation to try again, and
+ * etcd's Go client does so even for a write, which would then be applied twice. So CANCEL is only for reads, and for
+ * streams, which their clients resume. See "A write is never repeated" in docs/concepts/guarantees.md.
+ */
+function resetCodeOf({ isStreaming, head: { route } }: AnyCall): number {
+  const isRead = route?.unary !== undefined && route.isReadOnly === true
+  return isStreaming || isRead ? ErrorCode.cancel : ErrorCode.internalError
 }

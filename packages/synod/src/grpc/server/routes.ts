@@ -25,6 +25,12 @@ export interface UnaryRoute {
     readonly trailers: Readonly<Record<string, string>>
     readonly timeoutMaxMs?: number
   }
+  /**
+   * Set if the method changes nothing, so that the server may end a call in a way that makes clients repeat it.
+   *
+   * @internal
+   */
+  readonly isReadOnly?: boolean
   /** Never set. It lets `route.stream` tell the two kinds of route apart. */
   readonly stream?: undefined
 }
