@@ -183,7 +183,7 @@ func stalledWrites(ctx context.Context, observer *clientv3.Client) {
 	endStalledWrite(ctx, observer, "its member restarts", func(stalledWrite) { restartLeader() })
 }
 
-// oversizedResponse asks for more than the 256 MiB that a response may have.
+// oversizedResponse asks for more than the 248 MiB that a response may have.
 func oversizedResponse(ctx context.Context, observer *clientv3.Client) {
 	const key = "/once/oversized"
 	client := connect(ctx, endpointOf(ctx, observer, true))

@@ -79,7 +79,7 @@ describe('a campaign', () => {
 
     expect(stdout).toMatch(/^Interrupted\. Still running: seed \d+ for [\d.]+ s/)
     // The signal may arrive before or after the first run ends.
-    expect(stdout).toMatch(/^(No run of raft has finished\.\n$|Simulated \d+ runs? of raft )/m)
+    expect(stdout).toMatch(/^(No run of raft has finished, so nothing was checked\.\n$|Simulated \d+ runs? of raft )/m)
     expect(code).toBe(130)
   })
 })

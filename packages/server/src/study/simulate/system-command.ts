@@ -6,6 +6,7 @@ import { exitCodes, UsageError } from '../../base/exit.ts'
 import { campaign } from './campaign.ts'
 import type { SeedRange, Finding, Tally } from './campaign.ts'
 import { CheckCounts } from './reports/check-counts.ts'
+import { nothingCheckedText } from './reports/overview.ts'
 import type { SimulateOptions } from './settings.ts'
 import type { System, SystemRun, SystemTask } from './systems.ts'
 import { TaskThread } from '../../simulation/task-thread.ts'
@@ -88,17 +89,23 @@ export async function simulateSystem(
     interruption.release()
   }
 
-  report(system, options, seedRange, totals, finding)
+  report(system, options, seedRange, { totals, finding, interrupted: interruption.happened })
   if (finding !== undefined) return exitCodes.failed
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
+}
+
+interface SystemResult {
+  readonly totals: Totals
+  /** The lowest seed that has failed, if any. */
+  readonly finding: Finding<SystemRun> | undefined
+  readonly interrupted: boolean
 }
 
 function report(
   system: System,
   options: SimulateOptions,
   { first }: SeedRange,
-  totals: Totals,
-  finding?: Finding<SystemRun>,
+  { totals, finding, interrupted }: SystemResult,
 ): void {
   const { seeds, hours, faults, timeline } = totals
   const checks = [...totals.checks].toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -110,9 +117,12 @@ function report(
 
   if (options.json === true) {
     const sums = { seeds, hours, faults, checks: Object.fromEntries(checks), ...totals.inForce.json() }
-    printJson({ protocol: system, first, ...sums, violation: violation ?? null })
+    printJson({ protocol: system, interrupted, first, ...sums, violation: violation ?? null })
     return
   }
+
+  if (interrupted) printLine('Interrupted.')
+  if (seeds === 0 && violation === undefined) return printLine(nothingCheckedText(system))
 
   if (timeline !== undefined) printLine(`${timeline}\n`)
   printLine(`${system}: ${totals.text}`)

@@ -78,3 +78,12 @@ test('fake timers that hold back microtasks are refused', async () => {
 
   await expect(simulation).rejects.toThrow('needs the real queueMicrotask')
 })
+
+test.each([{ seeds: 0 }, { seeds: Number.NaN }, { seed: Number.NaN }])(
+  'a simulation without a run does not pass: %o',
+  async (setting) => {
+    const simulation = simulateReplicas({ machine: counter, ...setting }, async () => {})
+
+    await expect(simulation).rejects.toThrow('seeds must be at least 1')
+  },
+)

@@ -47,6 +47,10 @@ export async function simulateReplicas<
   const firstSeed = options.seed ?? 1
   const { seeds = 20 } = options
   const lastSeed = options.seed ?? seeds
+  // A simulation without a run would pass, although it has checked nothing. The comparison also fails for NaN.
+  const hasRun = firstSeed <= lastSeed
+  if (!hasRun) throw new TypeError(`seeds must be at least 1, and seed must be a number, but the last seed is ${lastSeed}`)
+
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
       const replicas = new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed)

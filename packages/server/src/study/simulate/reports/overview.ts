@@ -22,7 +22,7 @@ const haltCheck = 'no halt without a cause'
 export function runsText(coverage: Coverage, { protocol, first, seconds, interrupted }: CampaignInfo): string {
   const { seeds, hours, clusterSizes, operations } = coverage
   const interruption = interrupted ? `Interrupted. ${inProgressText(coverage)}\n` : ''
-  if (seeds === 0) return `${interruption}No run of ${protocol} has finished.`
+  if (seeds === 0) return `${interruption}${nothingCheckedText(protocol)}`
 
   const smallest = Math.min(...clusterSizes)
   const largest = Math.max(...clusterSizes)
@@ -35,6 +35,11 @@ export function runsText(coverage: Coverage, { protocol, first, seconds, interru
     `${interruption}Simulated ${runs} on ${nodes}.\n` +
     `${simulatedText(hours)} of simulated time took ${grouped(seconds, 1)} s.${clients}`
   )
+}
+
+/** The last line of a campaign that was stopped before its first result, in place of a verdict. */
+export function nothingCheckedText(subject: string): string {
+  return `No run of ${subject} has finished, so nothing was checked.`
 }
 
 function simulatedText(hours: number): string {
