@@ -1,5 +1,14 @@
 import { present, type FaultModel } from 'synod/internal/core'
-import { Budget, confusesRanges, levelOfRule, levels, levelTooLow, raiseTo, rowOf, withoutCaller } from 'synod/internal/store'
+import {
+  Budget,
+  confusesRanges,
+  levelOfRule,
+  levels,
+  levelTooLow,
+  raiseTo,
+  rowOf,
+  withoutCaller,
+} from 'synod/internal/store'
 import type { BareOperation, Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
 import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.ts'
 import type { OpenedMember } from './opened-member.ts'

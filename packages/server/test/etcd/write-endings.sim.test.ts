@@ -255,7 +255,7 @@ describe.each([
     onNode(async (node) => {
       const submit = node.replica.submit.bind(node.replica)
       node.replica.submit = (operation, context) => {
-        const hasLease = node.etcd.member.store.leases.size > 0
+        const hasLease = node.etcd.member.store.leases.count > 0
         if (hasLease) node.replica.failure = noLeader
         submit(operation, context)
       }

@@ -5,7 +5,15 @@
 export type { MembershipChanged, ChangeAnswer } from './membership/membership-changes.ts'
 export { LevelSupport } from './membership/cluster-level.ts'
 export { consentIn, mayReplaceContact, signerIn, writeConsent, writeContactWithKey } from './membership/consent.ts'
-export { addressIn, contactLengthMax, mergeContact, movedUrlsIn, readContact, withMovedUrls, writeContact } from './membership/contact.ts'
+export {
+  addressIn,
+  contactLengthMax,
+  mergeContact,
+  movedUrlsIn,
+  readContact,
+  withMovedUrls,
+  writeContact,
+} from './membership/contact.ts'
 export type { Address, Contact } from './membership/contact.ts'
 export { Directory, DirectoryUnusable } from './disk/directory.ts'
 export type { Identity, Peers } from './disk/directory.ts'

@@ -5,9 +5,9 @@ import { simulateMembers, type SimulatedCluster } from '../../../test/fixtures/s
 // Goal: a role keeps two permissions that releases up to 0.2.0 take for one, and only such a pair raises the cluster
 // level, which prevents a downgrade. Method: simulated members, numbered from 1.
 
-const first = { key: btoa('/a'), range_end: btoa('/applications/z1') }
-const similar = { key: btoa('/a/applicati'), range_end: btoa('ons/z') }
-const unrelated = { key: btoa('/a/applicati'), range_end: btoa('ons/y') }
+const first = { key: btoa('/a'), rangeEnd: btoa('/applications/z1') }
+const similar = { key: btoa('/a/applicati'), rangeEnd: btoa('ons/z') }
+const unrelated = { key: btoa('/a/applicati'), rangeEnd: btoa('ons/y') }
 
 const portOf = (cluster: SimulatedCluster, member: number): number => Number(new URL(cluster.member(member).url).port)
 

@@ -20,12 +20,15 @@ async function interrupt(system: System, options: SimulateOptions): Promise<{ co
   return { code, stdout: write.mock.calls.map(([text]) => String(text)).join('') }
 }
 
-test.each(['server', 'replicate'] as const)('a campaign of %s that has finished no run gives no verdict', async (system) => {
-  expect(await interrupt(system, {})).toEqual({
-    code: 130,
-    stdout: `Interrupted.\nNo run of ${system} has finished, so nothing was checked.\n`,
-  })
-})
+test.each(['server', 'replicate'] as const)(
+  'a campaign of %s that has finished no run gives no verdict',
+  async (system) => {
+    expect(await interrupt(system, {})).toEqual({
+      code: 130,
+      stdout: `Interrupted.\nNo run of ${system} has finished, so nothing was checked.\n`,
+    })
+  },
+)
 
 test('the JSON report says that a campaign was interrupted', async () => {
   const { stdout } = await interrupt('server', { json: true })

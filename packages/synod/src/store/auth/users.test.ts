@@ -125,7 +125,12 @@ function addedRanges(store: Store): string[] {
 test('from level 3, similar ranges are granted and revoked separately', () => {
   const store = storeWithUsers()
   store.apply({ type: 'raiseLevel', level: 3 })
-  const revocation = change({ type: 'permissionRemove', role: 'alice', key: bytes('x'), rangeEnd: bytes('yyyyyyyyyyz1') })
+  const revocation = change({
+    type: 'permissionRemove',
+    role: 'alice',
+    key: bytes('x'),
+    rangeEnd: bytes('yyyyyyyyyyz1'),
+  })
 
   expect([grantOfFirst, grantOfSimilar].map((grant) => applyAs(store, 'root', grant))).toEqual(['ok', 'ok'])
   expect(addedRanges(restored(snapshotOf(store)))).toEqual(['x', 'xyyyyyyyyyy'])

@@ -49,7 +49,8 @@ export async function simulateReplicas<
   const lastSeed = options.seed ?? seeds
   // A simulation without a run would pass, although it has checked nothing. The comparison also fails for NaN.
   const hasRun = firstSeed <= lastSeed
-  if (!hasRun) throw new TypeError(`seeds must be at least 1, and seed must be a number, but the last seed is ${lastSeed}`)
+  if (!hasRun)
+    throw new TypeError(`seeds must be at least 1, and seed must be a number, but the last seed is ${lastSeed}`)
 
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
