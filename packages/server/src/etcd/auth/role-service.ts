@@ -3,8 +3,7 @@ import { confusesRanges, errors, isSameRange, permissionTypes, refuseRoot, rootN
 import type { Permission } from 'synod/internal/store'
 import { noBytes } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
-import { refuse } from '../failures.ts'
-import { tryToCatchUp } from '../reads.ts'
+import { failCall, refuse } from '../failures.ts'
 import type { Rule } from './access.ts'
 import { proposeChange, readUsers, type Parts } from './auth-state.ts'
 
@@ -27,9 +26,6 @@ export function roleDelete(etcd: Parts, call: Unary, message: Uint8Array): void 
   proposeChange(etcd, call, { type: 'roleDelete', name })
 }
 
-// The cluster level that a change to a permission needs depends on the role's other permissions (see `confusesRanges`).
-// Another member may have just granted one, so the next two handlers catch up first.
-
 export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Array): void {
   // The decoded keys point into the message, whose buffer will be reused, so a copy is decoded.
   const { name: role, perm: permission } = decode('AuthRoleGrantPermissionRequest', message.slice())
@@ -40,24 +36,30 @@ export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Arra
   if (!isKnownType || !isValidKeyRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
 
   const change = { type: 'permissionAdd', role, permission: type, key, rangeEnd } as const
-  tryToCatchUp(etcd.member, () => proposeChange(etcd, call, change))
+  afterCatchingUp(etcd, call, () => proposeChange(etcd, call, change))
 }
 
 export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('AuthRoleRevokePermissionRequest', message.slice())
   const change = { type: 'permissionRemove', ...request } as const
 
-  tryToCatchUp(etcd.member, () => {
-    const mayRaiseLevel = confusesRanges(etcd.member.store.users.roles, change)
-    if (!mayRaiseLevel) return proposeChange(etcd, call, change)
+  afterCatchingUp(etcd, call, () => {
+    // A raise of the level cannot be undone, so a revocation that is going to fail must not cause one.
+    const { roles } = etcd.member.store.users
+    const isGranted = roles.get(change.role)?.permissions.some((granted) => isSameRange(granted, change)) === true
+    const wouldRaiseInVain = !isGranted && confusesRanges(roles, change)
 
-    // A raise cannot be undone, so a revocation that is going to fail must not cause one.
-    readUsers(etcd, call, refuseRoot, ({ roles }) => {
-      const isGranted = roles.get(change.role)?.permissions.some((granted) => isSameRange(granted, change)) === true
-      if (isGranted) proposeChange(etcd, call, change)
-      else refuse(call, errors.permissionNotGranted)
-    })
+    if (wouldRaiseInVain) refuse(call, etcd.access.checkRule(call, refuseRoot) ?? errors.permissionNotGranted)
+    else proposeChange(etcd, call, change)
   })
+}
+
+/**
+ * Calls `then` after a linearizable read. The cluster level that a change to a permission needs depends on the role's
+ * other permissions (see `confusesRanges`), and another member may have just granted one.
+ */
+function afterCatchingUp({ member }: Parts, call: Unary, then: () => void): void {
+  member.read(then, (failure) => failCall(call, failure, 'write'))
 }
 
 /**
