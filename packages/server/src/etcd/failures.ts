@@ -11,7 +11,7 @@ import { requestTooLarge, serverStopped, statusOf, timedOut, tooManyRequests, ty
 // `failInDoubt` that it may have been. The other functions choose between these two.
 //
 // Once any step of a call has written, `refuse` must no longer be used. "A write is never repeated" in
-// docs/concepts/guarantees.md lists the endings that remain, and test/etcd/write-endings.sim.test.ts checks them.
+// docs/concepts/guarantees.md lists the endings that remain, and test/grpc/write-endings.sim.test.ts checks them.
 
 /**
  * For these rejections, Synod's own explanation is appended to etcd's message, besides being sent in a trailer. etcd's

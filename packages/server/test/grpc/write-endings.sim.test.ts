@@ -5,13 +5,13 @@ import { describe, expect, test } from 'vitest'
 import { ErrorCode, FrameType } from '../../../synod/src/grpc/http2/frames.ts'
 import { frame, number } from '../../../synod/test/fixtures/grpc/raw-client.ts'
 import { askHttp } from '../fixtures/ask-http.ts'
-import { RawCall, streamId, type Ending } from '../fixtures/etcd/raw-call.ts'
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { listMembers, unusedUrl } from '../fixtures/membership/listed-members.ts'
 import { OneNode } from '../fixtures/one-node.ts'
 import { simulateMembers, type SimulatedMember } from '../fixtures/simulated-cluster.ts'
 import { inSimulatedTime } from '../fixtures/simulated-time.ts'
 import { until } from '../fixtures/until.ts'
+import { RawCall, streamId, type Ending } from './raw-call.ts'
 
 // Goal: once a write may have been applied, its call never ends in a way that makes a client repeat it, or take it for
 // rejected. The rule is "A write is never repeated" in docs/concepts/guarantees.md, and `isAllowed` is its translation.
