@@ -88,6 +88,23 @@ const messages = codecSamples<PeerMessage<string>>(
       { id: 9, seconds: 60 },
       { id: 9, seconds: undefined },
     ],
+    leaseRenewal: [
+      { term: 7, id: 9, lease: -2n, confirms: true, credentials: { user: 'ada', revision: 4, session: undefined } },
+      {
+        term: 7,
+        id: 9,
+        lease: 5n,
+        confirms: false,
+        credentials: { user: undefined, revision: undefined, session: 'h' },
+      },
+    ],
+    leaseRenewed: [
+      { id: 9, response: 60 },
+      { id: 9, response: 'declined' },
+      { id: 9, response: 'no-user' },
+      { id: 9, response: 'invalid-token' },
+      { id: 9, response: 'permission-denied' },
+    ],
     watermark: [{ watermark }],
     confirmingRead: [{ term: 3, id: 2 ** 40 }],
     taken: [{ term: 3, sequence: 2 ** 40 }],

@@ -9,6 +9,11 @@ import type { LeaseClock } from './lease-clock.ts'
 
 /** A lease is renewed this many times within its TTL, which leaves time for a failover. */
 export const renewalsPerTime = 3
+/**
+ * The first renewal follows the grant this soon. A later one would have to wait until the leader has recorded it in the
+ * log, which can take most of a short TTL under heavy load. A lock that is held only briefly is never renewed.
+ */
+const firstRenewalMs = 100
 /** The pause after a failed renewal. */
 const retryPauseMs = 300
 
@@ -82,7 +87,7 @@ class Renewal {
     this.clusterId = clusterId
     this.generation = generation
     this.ended = ended
-    this.timer = this.scheduleRenewal(this.interval(seconds))
+    this.timer = this.scheduleRenewal(Math.min(firstRenewalMs, this.interval(seconds)))
   }
 
   stop(): void {

@@ -1,4 +1,4 @@
-import type { MemberIdentity } from 'synod/internal/assembly'
+import type { MemberIdentity, RenewalLink } from 'synod/internal/assembly'
 import type { Halt } from 'synod/internal/core'
 import type { ClusterHealth, CommitRecorded, Replica } from 'synod/internal/member'
 import type { RunningMember } from 'synod/internal/runtime'
@@ -10,7 +10,13 @@ export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self'>
   /** The consensus side of the member, which orders operations and confirms reads. */
   readonly replica: Replica<StoreContext> & {
-    readonly health: { view(): ClusterHealth }
+    readonly health: {
+      view(): ClusterHealth
+      /** `isQuorumLost` says that no leader has confirmed a read for this member for several election timeouts. */
+      readonly own?: { readonly isQuorumLost: boolean }
+    }
+    /** Carries lease renewals from a follower to the leader. */
+    readonly renewalLink?: Pick<RenewalLink, 'forward' | 'renewer'>
     /** Asks the leader to renew a lease, or for a lease's remaining time, without writing to the log. */
     readonly leaseQueries?: LeaseQueryLink
     /** What a repair of this member's data is waiting for, as text for the operator. */

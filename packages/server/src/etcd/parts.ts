@@ -9,6 +9,7 @@ import { LeaderPresence } from './cluster/leader-presence.ts'
 import { AutoCompactor } from './kv/auto-compactor.ts'
 import { LargeDeletions } from './kv/large-deletions.ts'
 import { clockWithoutPauses } from './lease/clock-without-pauses.ts'
+import { serveForwardedRenewals } from './lease/forwarded-renewals.ts'
 import { lessorPorts } from './lease/lessor-ports.ts'
 import { MemberLoad } from './load/member-load.ts'
 import { LocalMember } from './local-member.ts'
@@ -81,12 +82,15 @@ export function createEtcdParts(
   const watchIndex = watches.watches
   member.machine.observe(lessor, watchIndex, watches, corruption, observe?.(member))
 
+  const access = new Access(member, config.auth)
+  serveForwardedRenewals({ member, access, lessor })
+
   const responses = new Responses(member, config.storeHeapBytes)
   return {
     config,
     member,
     responses,
-    access: new Access(member, config.auth),
+    access,
     passwords: new Passwords(config.auth.bcryptCost),
     space: new SpaceKeeper(member, config),
     corruption,

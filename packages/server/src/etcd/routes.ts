@@ -6,11 +6,12 @@ import type { Right } from './auth/access.ts'
 import { admit } from './auth/admission.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
 import { outcomeTrailersOf, overloadRefusal, refuse, refuseTooMany } from './failures.ts'
+import { forwardsRenewals } from './lease/forwarded-renewals.ts'
 import { noLeader, notForLearners, serverStopped } from './statuses.ts'
 import type { Status } from './statuses.ts'
 import type { EtcdParts } from './parts.ts'
 import { rpcs } from './rpcs.ts'
-import type { Rpc, ServedBy, StreamRpc, UnaryRpc } from './rpc-row.ts'
+import type { Rpc, StreamRpc, UnaryRpc } from './rpc-row.ts'
 
 /**
  * The routes for the gRPC server, by path. rpcs.ts has a table that describes each RPC: its handler, who may call it,
@@ -26,7 +27,7 @@ export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
 }
 
 function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
-  const { kind, right, check, reportsRepair, servedBy, handler } = rpc
+  const { kind, right, check, reportsRepair, handler } = rpc
   // `admit` passes a call to `handle` if the caller is allowed to make it, and refuses it otherwise. It needs to know:
   // - `kind`: whether the call is a read or a write.
   // - `right`: the permission that the caller must have.
@@ -43,7 +44,7 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
 
   return {
     unary: (call, message) => {
-      const refusal = whyNotServed(etcd, call, servedBy)
+      const refusal = whyNotServed(etcd, call, rpc)
       if (refusal !== undefined) refuse(call, refusal)
       else admit(etcd, call, message, admission, handle)
     },
@@ -58,9 +59,9 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
 }
 
 function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
-  const { right, servedBy, handler: Handler } = rpc
+  const { right, handler: Handler } = rpc
   const stream = (call: Streaming): StreamHandler => {
-    const refusal = whyNotServed(etcd, call, servedBy)
+    const refusal = whyNotServed(etcd, call, rpc)
     if (refusal !== undefined) {
       refuse(call, refusal)
       // The stream has ended, so its messages are ignored.
@@ -73,9 +74,9 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     // This must come after the handler's constructor. A watch's handler may also pause the stream for a linearizable
     // read, and ends the stream if that read fails. Without a quorum, both reads fail, in the order in which they
     // began. If ours failed first, it would resume the stream, and let requests in before the handler could end it.
-    catchUpIfRefused(etcd, call, right)
+    if (!isCheckedByLeader(etcd, rpc)) catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
-    if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
+    if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler, renewsLeases(rpc)))
 
     return withRequestChecks(etcd, rpc, call, handler)
   }
@@ -92,7 +93,8 @@ function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, han
   return {
     message: (message) => {
       // Some handlers check the permissions themselves, so that they can refuse one request and keep the stream open.
-      const refused = checkedBy === 'route' ? etcd.access.checkRight(call, right) : undefined
+      const isCheckedHere = checkedBy === 'route' && !isCheckedByLeader(etcd, rpc)
+      const refused = isCheckedHere ? etcd.access.checkRight(call, right) : undefined
       if (refused !== undefined) {
         refuse(call, refused)
         return handler.cancelled?.()
@@ -115,17 +117,24 @@ function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, han
  * Returns why this member does not serve the call now, or undefined if it does. A removed member serves no calls, and a
  * learner serves few. A call with the `hasleader` metadata is refused at once if there is no leader.
  */
-function whyNotServed(
-  { member, leader }: EtcdParts,
-  call: Pick<Unary, 'metadata'>,
-  servedBy: ServedBy,
-): Status | undefined {
+function whyNotServed({ member, leader }: EtcdParts, call: Pick<Unary, 'metadata'>, rpc: Rpc): Status | undefined {
   if (member.replica.isRemoved) return { ...serverStopped, reason: 'this member was removed from the cluster' }
-  if (servedBy === 'voters' && member.isLearner) return notForLearners
+  if (rpc.servedBy === 'voters' && member.isLearner) return notForLearners
 
   if (leader.isServing || call.metadata('hasleader') !== 'true') return undefined
+  if (renewsLeases(rpc) && leader.servesRenewals) return undefined
+
   const reason = leader.problem
   return reason === undefined ? noLeader : { ...noLeader, reason }
+}
+
+function renewsLeases(rpc: Rpc): boolean {
+  return rpc.kind === 'stream' && rpc.carries === 'renewals'
+}
+
+/** The leader checks the caller of a forwarded renewal. This member's own store may be too far behind for that. */
+function isCheckedByLeader({ member }: EtcdParts, rpc: StreamRpc): boolean {
+  return renewsLeases(rpc) && forwardsRenewals(member)
 }
 
 /**

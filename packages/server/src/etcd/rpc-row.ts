@@ -86,7 +86,7 @@ export interface StreamRow<Request> extends Row<Request> {
    * Who checks the permissions for each request on the stream.
    *
    * - `route`: routes.ts checks each request against this member's state, and a refusal ends the stream. A handler that
-   *   waits for a read checks again afterwards.
+   *   waits for a read checks again afterwards. A renewal that is forwarded is checked by the leader instead.
    * - `handler`: only the handler checks the requests, so that it can refuse one and keep the stream open.
    */
   readonly checkedBy: 'route' | 'handler'

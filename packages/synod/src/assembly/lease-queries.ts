@@ -1,5 +1,6 @@
 import { longestRoundTrip, type Milliseconds, type NodeId } from '../core/index.ts'
 import { Member, type MemberCore, type PeerMessage, type RequestTracker } from '../member/index.ts'
+import { RenewalLink } from './renewal-link.ts'
 
 type Core = Pick<
   MemberCore,
@@ -22,6 +23,7 @@ const pairVotersMax = 3
  * Carries lease queries from a follower to the leader, as direct messages that bypass the log. A query renews a lease
  * or asks for its remaining time. Queries are made and answered by the lessor, the part of the store that times the
  * leases. A query that is lost is not sent again, but times out. A Byzantine cluster does not use these queries.
+ * A renewal normally takes the `RenewalLink` instead, unless one of the two members runs an earlier release.
  *
  * The danger is a leader that has been replaced without knowing it. For example, a and b are cut off from c, d and e,
  * which elect a new leader. If a still acknowledged b's renewals, the new leader would expire a lease that the client
@@ -147,13 +149,17 @@ class LeaseQueries implements RequestTracker {
   }
 }
 
-/** A `Member` that also carries the lease queries of the key-value store. */
+/** A `Member` that also carries the lease queries and renewals of the key-value store. */
 export class MemberWithLeases<Message, Durable, Context> extends Member<Message, Durable, Context> {
   readonly leaseQueries: LeaseQueries = this.requests.track(new LeaseQueries(this.core))
+  /** @internal */
+  readonly renewalLink: RenewalLink = this.requests.track(new RenewalLink(this.core))
 
   protected override dispatch(from: NodeId, message: PeerMessage<Message>): void {
     if (message.type === 'leaseQuery') this.leaseQueries.handleQuery(from, message)
     else if (message.type === 'leaseTime') this.leaseQueries.settle(message.id, message.seconds)
+    else if (message.type === 'leaseRenewal') this.renewalLink.handleRenewal(from, message)
+    else if (message.type === 'leaseRenewed') this.renewalLink.settle(message.id, message.response)
     else super.dispatch(from, message)
   }
 }

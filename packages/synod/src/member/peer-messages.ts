@@ -109,6 +109,20 @@ export type PeerMessage<Message> =
   | RestoreReport
   /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
+  /**
+   * Asks the leader to renew a lease for a client. With `confirms`, the sender also confirms that it has not voted in a
+   * term after `term`.
+   */
+  | {
+      readonly type: 'leaseRenewal'
+      readonly term: Term
+      readonly id: number
+      readonly lease: bigint
+      readonly confirms: boolean
+      readonly credentials: RenewalCredentials
+    }
+  /** The response to `leaseRenewal`. A number is the lease's TTL in seconds, or 0 if the lease does not exist. */
+  | { readonly type: 'leaseRenewed'; readonly id: number; readonly response: number | RenewalRefusal }
 
 /**
  * What a member has left of the log. It is sent while there is no leader, and only with the option
@@ -143,6 +157,20 @@ type LeaseQuery = Readonly<{
    */
   followsRead: boolean
 }>
+
+/** What the sender of a renewal knows about its client. All fields are undefined if the client has no credentials. */
+type RenewalCredentials = Readonly<{
+  /** The user that the client's token or certificate names. */
+  user?: string | undefined
+  /** The revision of the users and roles at which the token was valid. A certificate has none. */
+  revision?: number | undefined
+  /** The hash of a token that the sender does not accept. The sender may just not have applied its login yet. */
+  session?: string | undefined
+}>
+
+/** `declined` says nothing about the client or the lease: the receiver cannot renew it now. */
+const renewalRefusals = ['declined', 'no-user', 'invalid-token', 'permission-denied'] as const
+type RenewalRefusal = (typeof renewalRefusals)[number]
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
@@ -180,24 +208,55 @@ const report: Field<HealthReport> = { write: writeHealthReport, read: readHealth
 const reason = oneOf(['overloaded', 'no-space'])
 const progress = oneOf(['new', 'recovered', 'recorded'])
 const refusalCode = oneOf(changeRefusals)
-const seconds: Field<number | undefined> = {
-  write: (value, out) => writeOptional(value, (given) => out.u53(given), out),
-  read: (input) => readOptional(input, () => input.u53()),
-}
-const query: Field<LeaseQuery> = {
-  write({ lease, renews, followsRead }, out) {
-    // The lease ID is a signed 64-bit integer. Its low half goes first.
-    out.u32(Number(BigInt.asUintN(32, lease)))
-    out.u32(Number(BigInt.asUintN(32, lease >> 32n)))
-    out.flag(renews)
-    out.flag(followsRead)
+const optionalU53 = optional(u53)
+const optionalText = optional(text)
+/** A signed 64-bit integer. Its low half goes first. */
+const i64: Field<bigint> = {
+  write(value, out) {
+    out.u32(Number(BigInt.asUintN(32, value)))
+    out.u32(Number(BigInt.asUintN(32, value >> 32n)))
   },
   read(input) {
     const low = BigInt(input.u32())
     const high = BigInt(input.u32())
-    const lease = BigInt.asIntN(64, low | (high << 32n))
-    return { lease, renews: input.flag(), followsRead: input.flag() }
+    return BigInt.asIntN(64, low | (high << 32n))
   },
+}
+const query: Field<LeaseQuery> = {
+  write({ lease, renews, followsRead }, out) {
+    i64.write(lease, out)
+    out.flag(renews)
+    out.flag(followsRead)
+  },
+  read: (input) => ({ lease: i64.read(input), renews: input.flag(), followsRead: input.flag() }),
+}
+const credentials: Field<RenewalCredentials> = {
+  write({ user, revision, session }, out) {
+    optionalText.write(user, out)
+    optionalU53.write(revision, out)
+    optionalText.write(session, out)
+  },
+  read: (input) => ({
+    user: optionalText.read(input),
+    revision: optionalU53.read(input),
+    session: optionalText.read(input),
+  }),
+}
+const renewalRefusal = oneOf(renewalRefusals)
+const response: Field<number | RenewalRefusal> = {
+  write(value, out) {
+    out.flag(typeof value === 'number')
+    if (typeof value === 'number') out.u53(value)
+    else renewalRefusal.write(value, out)
+  },
+  read: (input) => (input.flag() ? input.u53() : renewalRefusal.read(input)),
+}
+
+function optional<Value>(field: Field<Value>): Field<Value | undefined> {
+  return {
+    write: (value, out) => writeOptional(value, (given) => field.write(given, out), out),
+    read: (input) => readOptional(input, () => field.read(input)),
+  }
 }
 
 /** Encodes a value as its position in the list. */
@@ -233,7 +292,7 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
   changing: { code: 11, channel: 'urgent', needsTrust: true, fields: { id: u53, index: u53 } },
   unchanged: { code: 12, channel: 'urgent', needsTrust: true, fields: { id: u53, code: refusalCode, message: text } },
   leaseQuery: { code: 13, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, query } },
-  leaseTime: { code: 14, channel: 'urgent', needsTrust: true, fields: { id: u53, seconds } },
+  leaseTime: { code: 14, channel: 'urgent', needsTrust: true, fields: { id: u53, seconds: optionalU53 } },
   watermark: { code: 15, channel: 'urgent', needsTrust: false, fields: { watermark } },
   healthQuery: { code: 16, channel: 'urgent', needsTrust: false, fields: { survey: u53 } },
   healthReport: { code: 17, channel: 'urgent', needsTrust: false, fields: { report } },
@@ -249,6 +308,13 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
   },
   hosted: { code: 23, channel: 'bulk', needsTrust: true, fields: { bytes } },
   restoreReport: { code: 24, channel: 'urgent', needsTrust: true, fields: { name: text, progress } },
+  leaseRenewal: {
+    code: 25,
+    channel: 'urgent',
+    needsTrust: true,
+    fields: { term: u53, id: u53, lease: i64, confirms: flag, credentials },
+  },
+  leaseRenewed: { code: 26, channel: 'urgent', needsTrust: true, fields: { id: u53, response } },
 }
 
 const protocolCode = 0

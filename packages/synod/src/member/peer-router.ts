@@ -114,6 +114,8 @@ export class PeerRouter<Message> {
 
       case 'leaseQuery':
       case 'leaseTime':
+      case 'leaseRenewal':
+      case 'leaseRenewed':
         // These belong to the key-value store. Its subclass of `Member` handles them before they get here.
         return
     }

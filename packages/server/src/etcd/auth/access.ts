@@ -1,3 +1,4 @@
+import type { RenewalCredentials } from 'synod/internal/assembly'
 import { Code, type Streaming, type Unary } from 'synod/internal/grpc'
 import { errors, refuseCaller, refuseRequest, refuseRoot } from 'synod/internal/store'
 import type {
@@ -18,7 +19,7 @@ import { failCall, refuse } from '../failures.ts'
 import { beingRepaired, noLeader } from '../statuses.ts'
 import { isLocalToken, LocalTokens } from './local-tokens.ts'
 import type { LocalMember } from '../local-member.ts'
-import { SessionTokens } from './session-tokens.ts'
+import { idOf, SessionTokens } from './session-tokens.ts'
 
 type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'knowsPermissions'>
 
@@ -97,6 +98,28 @@ export class Access {
 
     const claims = this.jwt.read(token, this.now())
     return claims === undefined ? undefined : { user: claims.username, revision: claims.revision }
+  }
+
+  /**
+   * Describes a call's user for the leader, which passes the result to `forwardedCaller`. This member may be so far
+   * behind that it knows neither the token, nor that authentication is enabled. The token itself is never sent.
+   */
+  credentialsToForward(call: CallCredentials): RenewalCredentials {
+    const token = tokenOf(call)
+    if (token !== undefined) return this.callerOfToken(token) ?? { session: idOf(token) }
+
+    return { user: this.identifiesByCertificate ? call.certificateName : undefined }
+  }
+
+  /** Like `callerOf`, for a call that another member has received. */
+  forwardedCaller({ user, revision, session }: RenewalCredentials): Caller | StoreError | undefined {
+    const { users } = this.member.store
+    if (!users.enabled) return undefined
+    if (user !== undefined) return { user, revision: revision ?? users.revision }
+    if (session === undefined) return undefined
+
+    const caller = this.jwt === undefined ? this.sessions.callerOfSession(session) : undefined
+    return caller ?? errors.invalidToken
   }
 
   /** Keeps a token from expiring while a stream that uses it is open, even if the stream is idle. */

@@ -82,7 +82,12 @@ export class SessionTokens {
    * if the token is unknown or has expired.
    */
   callerOf(token: string): Caller | undefined {
-    const user = this.recordUse(idOf(token))
+    return this.callerOfSession(idOf(token))
+  }
+
+  /** Like `callerOf`, for the token's hash. */
+  callerOfSession(id: string): Caller | undefined {
+    const user = this.recordUse(id)
     return user === undefined ? undefined : { user: user.name, revision: this.member.store.users.revision }
   }
 
@@ -161,6 +166,7 @@ export class SessionTokens {
   }
 }
 
-function idOf(token: string): string {
+/** The ID of a token's session. */
+export function idOf(token: string): string {
   return hash('sha256', token, 'base64url')
 }

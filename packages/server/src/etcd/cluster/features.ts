@@ -15,6 +15,8 @@ import type { OpenedMember } from '../opened-member.ts'
 export const features = {
   /** The peer messages that renew a lease, or ask for its remaining time, without the log. */
   leaseQueries: 'lease-queries',
+  /** The peer messages with which a follower leaves a renewal entirely to the leader. */
+  forwardedRenewals: 'forwarded-renewals',
   /** Peer frames of more than 16 MiB. */
   largeFrames: 'large-frames',
 } as const

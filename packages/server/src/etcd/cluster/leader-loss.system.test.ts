@@ -51,9 +51,27 @@ test.each([
   // `needResponsiveness` holds the parts of the member that ask for that.
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(1)
 
+  node.replica.peerHealth = [{ id: 'another', condition: 'healthy' }]
   node.replica.problem = problem
   expect(await stream.next()).toMatchObject(noLeader)
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(0)
+})
+
+// This member's leader has published no features, so it counts as one of an earlier release.
+test('renewals are served as long as no other voter is healthy', async () => {
+  const { node, client } = await started()
+  await client.call('Lease/LeaseGrant', { ID: '1', TTL: '100' })
+  const watch = client.stream('Watch/Watch', { hasleader: 'true' })
+  watch.send({ createRequest: { key: 'aw==' } })
+  await watch.next()
+
+  node.replica.peerHealth = [{ id: 'another', condition: 'disk-stalled' }]
+  node.replica.problem = problem
+  const renewals = client.stream('Lease/LeaseKeepAlive', { hasleader: 'true' })
+  expect(await watch.next()).toMatchObject(noLeader)
+  renewals.send({ ID: '1' })
+
+  expect(await renewals.next()).toMatchObject({ TTL: '100' })
 })
 
 test('a waiting lock ends without a leader if it requires one, and always if the member cannot apply entries', async () => {

@@ -18,17 +18,20 @@ export interface WaitingCall {
    * keep waiting without a leader, and end only if this member cannot apply entries.
    */
   readonly requiresLeader: boolean
+  /** Whether the call renews leases. It then stays open for as long as this member can do that. */
+  readonly renewsLeases?: boolean
   /** Ends the call with "no leader", so that the client tries another member. */
   abort(reason: string | undefined): void
 }
 
 /** Presents a stream whose client has sent `hasleader` as a `WaitingCall`. */
-export function waitingStream(call: Streaming, handler: StreamHandler): WaitingCall {
+export function waitingStream(call: Streaming, handler: StreamHandler, renewsLeases: boolean): WaitingCall {
   return {
     get isOver() {
       return call.isOver
     },
     requiresLeader: true,
+    renewsLeases,
     abort: (reason) => {
       refuse(call, noLeader, reason)
       handler.cancelled?.()
@@ -68,7 +71,7 @@ export class LeaderLoss {
   private check(): void {
     // A member is not serving if it has no leader, or if it cannot apply entries. Only in the second case is there a
     // `problem`, which gives the reason.
-    const { isServing, problem } = this.leader
+    const { isServing, servesRenewals, problem } = this.leader
     this.failedChecks = isServing ? 0 : this.failedChecks + 1
 
     for (const call of this.calls) {
@@ -76,6 +79,8 @@ export class LeaderLoss {
         this.calls.delete(call)
         continue
       }
+
+      if (call.renewsLeases === true && servesRenewals) continue
 
       const mustAbort = this.failedChecks >= checksMax && (call.requiresLeader || problem !== undefined)
       if (mustAbort) {

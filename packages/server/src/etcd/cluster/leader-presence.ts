@@ -1,7 +1,9 @@
+import { isHealthy } from 'synod/internal/member'
 import { Probe } from 'synod/internal/store'
 import { startInterval } from 'synod/internal/runtime'
 import type { LocalMember } from '../local-member.ts'
 import { cannotApplyError } from '../../proto/status-errors.ts'
+import { features, leaderHas } from './features.ts'
 
 /** After a probe has committed, the member counts as having a leader for this many ticks of the timer. */
 const ticksTrusted = 3
@@ -53,6 +55,28 @@ export class LeaderPresence {
   /** Whether there is a leader, and this member can apply its entries. Otherwise the leader is of no use to clients. */
   get isServing(): boolean {
     return this.isPresent && this.member.replica.problem === undefined
+  }
+
+  /**
+   * Whether this member can renew leases as well as any other. A renewal needs neither this member's disk nor its store,
+   * so it is enough to be in touch with the leader. Refusing it would only cost the client its lease.
+   */
+  get servesRenewals(): boolean {
+    if (this.isServing) return true
+
+    const { member } = this
+    if (!this.isPresent || member.faultModel.isByzantine) return false
+    if (member.replica.health.own?.isQuorumLost === true) return false
+
+    // With a leader of an earlier release, a renewal may have to wait until this member has caught up.
+    return leaderHas(member, features.forwardedRenewals) || !this.isAnotherVoterHealthy
+  }
+
+  private get isAnotherVoterHealthy(): boolean {
+    const { replica, identity } = this.member
+    const { learners } = replica.status.membership
+    const isOtherVoter = (id: string): boolean => id !== identity.self && !learners.includes(id)
+    return replica.health.view().members.some(({ id, condition }) => isOtherVoter(id) && isHealthy(condition))
   }
 
   start(): void {

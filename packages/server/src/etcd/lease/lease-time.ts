@@ -5,7 +5,7 @@ import type { Needs } from '../parts.ts'
 type Parts = Needs<'config' | 'member' | 'lessor'>
 
 /** A query may be lost when the leader changes, so it is repeated at this interval. */
-const askAgainMs = 500
+export const askAgainMs = 500
 /** How long to keep asking, in election timeouts. */
 const timeoutInElections = 7
 

@@ -17,6 +17,7 @@ export const guarantees = [
   'a watch that requires a leader makes progress or ends',
   'a lease does not expire before its holder is told',
   'a lease that is renewed at a healthy majority does not expire',
+  'a holder whose renewals reach a live leader keeps its lease',
   'a new leader honors an acknowledged renewal',
   'each holder of a lock has its own token',
   'a lock has one holder at a time',

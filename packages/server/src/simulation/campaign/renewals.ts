@@ -94,7 +94,7 @@ async function checkTimeLeft(trial: Trial, client: Cluster, { id, until }: Renew
 }
 
 /** Returns undefined if the call fails, since it then promises nothing. Other checks demand that calls succeed. */
-async function unlessFailed<Response>(call: Promise<Response>): Promise<Response | undefined> {
+export async function unlessFailed<Response>(call: Promise<Response>): Promise<Response | undefined> {
   try {
     return await call
   } catch (error) {

@@ -7,6 +7,7 @@ import type { SimulatedWorld } from '../simulated-world.ts'
 import type { Guarantee } from './guarantees.ts'
 import { checkAcknowledgedChange } from './acknowledged-change.ts'
 import { settleMs } from './health.ts'
+import { checkLeaseIsKept } from './kept-leases.ts'
 import { holdLease, Locks } from './leases.ts'
 import { checkCatchUp, checkValuesCrossLinksOnce, checkEveryMember, writeLargeValues } from './links.ts'
 import { checkOverload } from './overload.ts'
@@ -50,7 +51,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
     ),
     faults: randomFaultsMs > 0 ? [...defaultFaultTypes, ...(plan.extraFaults ?? [])] : [],
     bottlenecks,
-    timeLimit: 360_000,
+    timeLimit: 420_000,
     prepare: async (world) => prepare(new Trial(world, hasUsers, counts, inForce), plan),
     scenario: async (world) => play(new Trial(world, hasUsers, counts, inForce), plan),
   }
@@ -106,6 +107,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
   await checkRenewals(trial)
+  await checkLeaseIsKept(trial)
   await checkAcknowledgedChange(trial)
   if (overload !== undefined) await checkOverload(trial, overload)
   if (restoresVolumes === true) await checkRestoredVolumes(trial)

@@ -58,6 +58,8 @@ export class Checkpointer {
   private readonly member: LessorMember
   private readonly ports: LessorPorts
   private readonly term: number
+  /** Called with the leases that a checkpoint has listed, once it is applied. */
+  private readonly onApplied: (renewed: readonly bigint[]) => void
   private readonly localTimeAtTakeover: Milliseconds
   private readonly leaseTimeAtTakeover: Milliseconds
   /** The reading in the latest checkpoint that was proposed. That checkpoint may not be applied yet. */
@@ -68,6 +70,8 @@ export class Checkpointer {
   private previousGrantedThrough = 0
   /** Whether a checkpoint has been proposed, and has neither been applied nor failed yet. */
   private isInFlight = false
+  /** Whether the latest checkpoint that has ended was rejected or timed out. */
+  private hasFailed = false
   /** The queue of renewals for the next checkpoint: each lease's ID, with the callbacks that wait for its renewal. */
   private readonly renewals = new Map<bigint, (() => void)[]>()
   /** Whether the next checkpoint is to be proposed as soon as possible, without waiting for a tick. */
@@ -88,10 +92,11 @@ export class Checkpointer {
     )
   }
 
-  constructor(member: LessorMember, ports: LessorPorts, term: number) {
+  constructor(member: LessorMember, ports: LessorPorts, term: number, onApplied: (renewed: readonly bigint[]) => void) {
     this.member = member
     this.ports = ports
     this.term = term
+    this.onApplied = onApplied
     this.localTimeAtTakeover = ports.now()
     this.leaseTimeAtTakeover = member.store.leases.time
     this.reading = { time: this.leaseTimeAtTakeover, grantedThrough: 0 }
@@ -189,7 +194,12 @@ export class Checkpointer {
         for (const call of renewalCallbacks) call()
         if (this.isNextUrgent) this.propose()
       })
+    const applied = (): void => {
+      this.hasFailed = false
+      endCheckpoint([() => this.onApplied(renewed), ...waiting])
+    }
     const failed = (): void => {
+      this.hasFailed = true
       // Some of these renewals may have been acknowledged, so the next checkpoint must list them again (rule 2).
       for (const id of renewed) this.enqueue(id)
       endCheckpoint([])
@@ -200,7 +210,7 @@ export class Checkpointer {
     this.member.submit(
       { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
       // `readable` is called only for reads.
-      { applied: () => endCheckpoint(waiting), readable: ignore, failed },
+      { applied, readable: ignore, failed },
     )
   }
 
@@ -210,8 +220,13 @@ export class Checkpointer {
    *
    * - It lists a lease that was granted after the last reading. The store ignores a lease that no reading has covered.
    * - It is time to advance the clock.
+   *
+   * There is no new reading while renewals cannot be recorded, as when all disks are full or stalled. The clock would
+   * pass the windows that cannot be extended, and every renewal would then have to wait for the log.
    */
   private needsReading(renewed: readonly bigint[]): boolean {
+    if (this.hasFailed && renewed.length > 0) return false
+
     const { leases } = this.member.store
     const isNew = (id: bigint): boolean => (leases.get(id)?.grantedAt ?? 0) > this.reading.grantedThrough
     return renewed.some(isNew) || this.isDue()

@@ -18,6 +18,23 @@ export const lostLease = -1
 interface Countdown {
   readonly lease: Lease
   endsAt: number
+  /** The number of renewals that have arrived, and wait until the leadership is confirmed. See `Lessor.hold`. */
+  holds: number
+  /** Whether a renewal waits for a checkpoint. This stays set if a checkpoint fails, until a later one is applied. */
+  awaitsCheckpoint: boolean
+}
+
+function startCountdown(lease: Lease, endsAt: number): Countdown {
+  return { lease, endsAt, holds: 0, awaitsCheckpoint: false }
+}
+
+/** A lease does not run out while a renewal is waiting, because its holder has done all that it can. */
+function hasRunOut({ endsAt, holds, awaitsCheckpoint }: Countdown, now: number): boolean {
+  return endsAt <= now && holds === 0 && !awaitsCheckpoint
+}
+
+function restart(countdown: Countdown, now: number): void {
+  countdown.endsAt = now + countdown.lease.ttlSeconds * 1000
 }
 
 /**
@@ -33,7 +50,8 @@ interface Countdown {
  * for a renewal at this time (`renew`). Otherwise the next leader would take the lease for idle, so the renewal must
  * first be recorded in a new checkpoint (`renewAfterCheckpoint`).
  *
- * The other members pass renewals and TTL requests on to the leader, in one of two ways:
+ * The server forwards a follower's renewals to the leader by itself. For TTL requests, and as the fallback for renewals,
+ * the lessor has two ways to reach the leader:
  *
  * - A lease query is a direct message. It is fast, but not always available. The member sends it in `renewWithoutRead`
  *   or `askAfterRead`, and the leader handles it in `respond`.
@@ -99,7 +117,7 @@ export class Lessor implements StoreObserver {
     const now = this.ports.now()
     let expirations = 0
     for (const countdown of this.countdowns.values()) {
-      if (countdown.endsAt > now || this.expirationsInFlight.has(countdown.lease.id)) continue
+      if (!hasRunOut(countdown, now) || this.expirationsInFlight.has(countdown.lease.id)) continue
       if (expirations === endsPerTick) return
 
       expirations++
@@ -153,11 +171,11 @@ export class Lessor implements StoreObserver {
 
   /** Called once the takeover is applied. Until then, this member may not know of its predecessor's last renewals. */
   private beginCounting(term: number): void {
-    this.checkpointer = new Checkpointer(this.member, this.ports, term)
+    this.checkpointer = new Checkpointer(this.member, this.ports, term, (ids) => this.checkpointApplied(ids))
     const now = this.ports.now()
     for (const lease of this.member.store.leases.values()) {
       const timeLeft = this.timeLeft(lease, this.idleTime(lease))
-      this.countdowns.set(lease.id, { lease, endsAt: now + timeLeft })
+      this.countdowns.set(lease.id, startCountdown(lease, now + timeLeft))
     }
   }
 
@@ -185,7 +203,7 @@ export class Lessor implements StoreObserver {
   /** Called by the store. Starts the countdown of a lease that is granted while this member leads. */
   granted(lease: Lease): void {
     if (this.checkpointer === undefined) return
-    this.countdowns.set(lease.id, { lease, endsAt: this.ports.now() + lease.ttlSeconds * 1000 })
+    this.countdowns.set(lease.id, startCountdown(lease, this.ports.now() + lease.ttlSeconds * 1000))
   }
 
   ended({ id }: Lease): void {
@@ -203,6 +221,8 @@ export class Lessor implements StoreObserver {
   remaining(id: bigint): number | undefined {
     const countdown = this.hasTakenOver ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
+    // The countdown starts again when the wait is over.
+    if (countdown.awaitsCheckpoint) return countdown.lease.ttlSeconds
     return Math.max(0, Math.floor((countdown.endsAt - this.ports.now()) / 1000))
   }
 
@@ -212,38 +232,81 @@ export class Lessor implements StoreObserver {
    * the log. The caller should then use `ask`.
    */
   renew(id: bigint): number | undefined {
-    const lease = this.restartCountdown(id)
+    const lease = this.restartCountdown(id)?.lease
     if (lease === undefined) return undefined
     return this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
   }
 
   /**
-   * Restarts the countdown, and returns the lease. Returns undefined if this member is not timing it, or if it has run
-   * out: its expiration may then already be in the log.
+   * Restarts the lease's countdown, and returns it. Returns undefined if this member is not timing the lease, or if it
+   * has run out: its expiration may then already be in the log.
    */
-  private restartCountdown(id: bigint): Lease | undefined {
+  private restartCountdown(id: bigint): Countdown | undefined {
     const countdown = this.ensureLeadership() ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
 
     const now = this.ports.now()
-    if (countdown.endsAt <= now) return undefined
+    if (hasRunOut(countdown, now)) return undefined
 
-    countdown.endsAt = now + countdown.lease.ttlSeconds * 1000
-    return countdown.lease
+    restart(countdown, now)
+    return countdown
+  }
+
+  /**
+   * Keeps leases from running out while their renewals wait for a read. The returned function must be called once. It
+   * ends the hold, and restarts the countdowns. Nothing is promised to a client, so the leadership need not be
+   * confirmed. Leases that have already run out, or that this member does not time, are skipped.
+   *
+   * @internal
+   */
+  hold(ids: readonly bigint[]): () => void {
+    const heldAt = this.ports.now()
+    const held: Countdown[] = []
+    for (const id of ids) {
+      const countdown = this.countdowns.get(id)
+      if (countdown === undefined || hasRunOut(countdown, heldAt)) continue
+
+      countdown.holds++
+      held.push(countdown)
+    }
+
+    return () => {
+      const releasedAt = this.ports.now()
+      for (const countdown of held) {
+        countdown.holds--
+        restart(countdown, releasedAt)
+      }
+    }
   }
 
   /**
    * Records a renewal in the next checkpoint, and then calls `renewed` with the TTL, if the renewal still holds.
    * Returns false if this member cannot renew the lease.
+   *
+   * @internal
    */
-  private renewAfterCheckpoint(id: bigint, renewed: (seconds: number) => void): boolean {
-    if (this.restartCountdown(id) === undefined) return false
+  renewAfterCheckpoint(id: bigint, renewed: (seconds: number) => void): boolean {
+    const countdown = this.restartCountdown(id)
+    if (countdown === undefined) return false
 
+    countdown.awaitsCheckpoint = true
     this.checkpointer?.recordRenewal(id, () => {
       const seconds = this.renew(id)
       if (seconds !== undefined) renewed(seconds)
     })
     return true
+  }
+
+  /** Ends the wait of the leases that a checkpoint has listed. Their holders get a full TTL to renew them again. */
+  private checkpointApplied(ids: readonly bigint[]): void {
+    const now = this.ports.now()
+    for (const id of ids) {
+      const countdown = this.countdowns.get(id)
+      if (countdown?.awaitsCheckpoint !== true) continue
+
+      countdown.awaitsCheckpoint = false
+      restart(countdown, now)
+    }
   }
 
   /**

@@ -149,6 +149,15 @@ export class WatchedLessor extends Lessor {
     return undefined
   }
 
+  /**
+   * Holds nothing, because a renewal counts only once the other members see it too.
+   *
+   * @internal
+   */
+  override hold(): () => void {
+    return super.hold([])
+  }
+
   /** Called when the store has applied a grant, which includes every renewal. */
   override granted(lease: Lease): void {
     super.granted(lease)
