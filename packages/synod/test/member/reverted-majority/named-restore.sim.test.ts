@@ -46,6 +46,22 @@ function recordedAt(cluster: VolumeCluster, id: NodeId): string[] {
   return [...new Set(contacts.flatMap(restoresIn))]
 }
 
+/** Begins a recovery with the name `first`, and stops all members when only one has the record. Returns its ID. */
+function crashAfterFirstRecord(cluster: VolumeCluster): NodeId {
+  cluster.startNaming('first')
+  // Let the supervisor restart the members that notice their revert.
+  cluster.operate(200)
+  const hasRecord = (id: NodeId): boolean => cluster.isUp(id) && recordedAt(cluster, id).length > 0
+  cluster.run(5000, () => cluster.members.some(hasRecord))
+  const holder = present(cluster.members.find(hasRecord), 'a member has the record')
+
+  // The holder's disk gets time to store the record, and the others never receive it.
+  for (const id of cluster.members) if (id !== holder) cluster.powerCut(id)
+  cluster.run(200)
+  cluster.kill(holder)
+  return holder
+}
+
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   /** Restores copies of which only c's has the last writes, and returns those writes. */
   function restoreNewestAtC(cluster: VolumeCluster): number[] {
@@ -195,23 +211,26 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
   test('the recovery continues if all members crash when only one has the record', () => {
     const cluster = started(engine)
-    restoreNewestAtC(cluster)
-    cluster.startNaming('first')
-    // Let the supervisor restart the members that notice their revert.
-    cluster.operate(200)
-    const hasRecord = (id: NodeId): boolean => cluster.isUp(id) && recordedAt(cluster, id).length > 0
-    cluster.run(5000, () => cluster.members.some(hasRecord))
-    const holder = present(cluster.members.find(hasRecord), 'a member has the record')
+    // The copies are far enough apart for a and b to be under repair.
+    cluster.copyVolumes(['a', 'b', 'c'])
+    cluster.restoreVolumes()
+    crashAfterFirstRecord(cluster)
 
-    // The holder's disk gets time to store the record, and the others never receive it.
-    const others = cluster.members.filter((id) => id !== holder)
-    for (const id of others) cluster.powerCut(id)
-    cluster.run(200)
     cluster.startNaming('first')
 
     expect(cluster.takesWrites(5000)).toBe(true)
     cluster.operate(1000)
-    expect(cluster.members.every(hasRecord)).toBe(true)
+    for (const id of cluster.members) expect(recordedAt(cluster, id)).toEqual(['first'])
+  })
+
+  test('a voter with the record tells another that it need not wait for the third', () => {
+    const cluster = started(engine)
+    restoreUnnoticed(cluster)
+    const holder = crashAfterFirstRecord(cluster)
+
+    cluster.startNaming('first', [holder, holder === 'a' ? 'b' : 'a'])
+
+    expect(cluster.takesWrites(6000)).toBe(true)
   })
 
   test.each([1, 3])('a new cluster of %d starts with a name that was left on', (size) => {
