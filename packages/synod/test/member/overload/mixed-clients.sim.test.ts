@@ -51,7 +51,7 @@ test('writes that may not be overtaken keep their order while others are deferre
 test('a deferral does not count toward the request timeout', () => {
   // The impatient writers leave shortly before the request timeout of 7 seconds, so a deferral ends at about that time.
   const loaded = new LoadedCluster('raft', narrowLinks)
-  const load = { ...impatientLoad, timeout: 6800, mayBeOvertaken: true }
+  const load = { ...impatientLoad, timeout: 6990, mayBeOvertaken: true }
   const patient = loaded.writeMany(loaded.leader, { ...patientLoad, mayBeOvertaken: true })
 
   loaded.measureGoodput([loaded.leader], load)
