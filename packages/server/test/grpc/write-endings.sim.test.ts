@@ -81,7 +81,7 @@ describe('a write whose response has stalled', () => {
   const noFlags = 0
   const causes: Cause[] = [
     { when: 'its memory is needed', by: 'reset', happen: claimMemory },
-    { when: 'the grace period of a shutdown ends', by: 'close', happen: async ({ grpc }) => grpc.drain(100) },
+    { when: 'a shutdown runs out of time', by: 'close', happen: async ({ grpc }) => grpc.drain(100) },
     { when: 'the member stops at once', by: 'close', happen: async (node) => node.stop() },
     {
       when: 'its client causes a stream error',
@@ -94,7 +94,7 @@ describe('a write whose response has stalled', () => {
       happen: (_, call) => call.send(frame(FrameType.windowUpdate, noFlags, 0, number(0))),
     },
     {
-      when: 'its client has acknowledged the first GOAWAY of a shutdown',
+      when: 'a shutdown sends its final GOAWAY',
       by: 'close',
       happen: async ({ grpc }, call) => {
         const drained = grpc.drain(100)
