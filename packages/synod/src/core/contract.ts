@@ -367,6 +367,8 @@ export interface EngineStatus {
   readonly repairWaitsFor?: string | undefined
   /** During a repair, the last index that this member knows to have been used. Its own log may end before that. */
   readonly repairThrough?: Index | undefined
+  /** The index up to which the log has no missing entry. It is set only if it can differ from `lastIndex`. */
+  readonly completeThrough?: Index
   /**
    * True if the repair can never finish. That happens if the member has lost both its latest vote or promise, which it
    * could only learn from its peers, and the membership that says who those peers are. It is checked at startup.

@@ -132,6 +132,7 @@ export type LogReport = {
   readonly type: 'logReport'
   /** Whether the sender knows that it has lost records, or was told so by the name of a new restore. */
   readonly isRepairing: boolean
+  /** The end of the sender's log. Entries after a missing one do not count, because a recovery may discard them. */
   readonly lastIndex: Index
   /** The sender's commit index. */
   readonly decided: Index

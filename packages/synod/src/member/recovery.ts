@@ -230,7 +230,7 @@ export class Recovery {
     const report: LogReport = {
       type: 'logReport',
       isRepairing: status.repairing || this.restore?.isNew === true,
-      lastIndex: status.lastIndex,
+      lastIndex: status.completeThrough ?? status.lastIndex,
       decided: status.decided,
       decidedTerm: this.termAt(status.decided),
       voters: status.membership.voters,

@@ -110,3 +110,11 @@ test('a slot is not lost if its voters have yet to promise', () => {
 
   expect(member.proposed()[3]).toEqual(commandOf('x', 1))
 })
+
+test('a log is complete only up to its first lost slot', () => {
+  const member = new OneMember(['a', 'b', 'c'])
+
+  member.accept('b', 1, { 1: { term: 1 }, 2: commandOf('x'), 4: commandOf('z') })
+
+  expect(member.paxos.status).toMatchObject({ completeThrough: 2, lastIndex: 4 })
+})

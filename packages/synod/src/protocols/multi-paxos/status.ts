@@ -8,7 +8,8 @@ import {
   type Term,
 } from '../../core/index.ts'
 import { openElectorates } from './configuration.ts'
-import { lastIndex } from './log.ts'
+import { acceptedAt, lastIndex } from './log.ts'
+import { firstLostSlot } from './lost-slots.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
 
@@ -44,6 +45,13 @@ export class MultiPaxosStatus implements EngineStatus {
 
   get lastIndex(): Index {
     return Math.max(lastIndex(this.paxos.state), this.paxos.state.decided)
+  }
+
+  /** Values are accepted in any order, so a member that is catching up has empty slots before `lastIndex`. */
+  get completeThrough(): Index {
+    const { state } = this.paxos
+    const base = { index: state.decided, term: state.decidedTerm }
+    return firstLostSlot(base, (slot) => acceptedAt(state, slot)) - 1
   }
 
   get compacted(): Index {

@@ -21,17 +21,18 @@ export function loseSnapshots<Message, Durable>(
   const damaged = voters.slice(0, majority(voters.length))
   const intact = voters.slice(damaged.length)
   const stale = intact.filter(() => chance(stream, 0.8))
+  const mayRefuse = stale.length === intact.length
 
   for (const id of stale) cluster.kill(id)
   cluster.write(within(stream, 2 * entriesPerSnapshot, 3 * entriesPerSnapshot))
   cluster.run(cluster.electionTimeout)
+  if (mayRefuse && chance(stream, 0.5)) beginCatchingUp(cluster, stale)
   const oldHistory = [...cluster.acknowledged]
 
   for (const id of voters) if (cluster.isUp(id)) cluster.kill(id)
   for (const id of damaged) deleteSnapshots(cluster, id)
   for (const id of cluster.voters) cluster.startConsenting(id)
 
-  const mayRefuse = stale.length === intact.length
   const check = mayRefuse ? checks.losesNothingToDamage : checks.continues
   check.markInForce()
   const acceptsWrites = mayRefuse ? cluster.tryWrite(refusalTimeouts * cluster.electionTimeout) : cluster.tryWrite()
@@ -47,6 +48,15 @@ export function loseSnapshots<Message, Durable>(
     `${damaged.join(', ')} lost their snapshots, and the cluster continues without ${lost.length} of ` +
       `${oldHistory.length} acknowledged writes`,
   )
+}
+
+/** Starts the stale voters, and returns just after they have been sent a new write. They may lack the earlier ones. */
+function beginCatchingUp<Message, Durable>(cluster: RestoredCluster<Message, Durable>, stale: readonly NodeId[]): void {
+  for (const id of stale) cluster.start(id)
+  cluster.eventually(() => stale.every((id) => cluster.member(id)?.status.leader !== undefined))
+
+  cluster.write(1)
+  cluster.run(2)
 }
 
 function deleteSnapshots<Message, Durable>(cluster: RestoredCluster<Message, Durable>, id: NodeId): void {

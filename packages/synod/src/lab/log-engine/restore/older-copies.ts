@@ -70,8 +70,8 @@ function copyFarApart<Message, Durable>(cluster: RestoredCluster<Message, Durabl
 }
 
 /**
- * Makes copies that the members may take for a power failure, so that they hold an ordinary election. Only the newest
- * is of a lagging member. The members judge an older log by its length, and could not tell that it lacks entries.
+ * Makes copies that the members may take for a power failure, so that they hold an ordinary election. None is of a leader
+ * that was cut off: the members judge a log by its length, and would take its undecided entries for committed ones.
  */
 function copyCloseTogether<Message, Durable>(cluster: RestoredCluster<Message, Durable>, stream: RandomState): Copies {
   const copies: Copies = new Map()
@@ -81,7 +81,7 @@ function copyCloseTogether<Message, Durable>(cluster: RestoredCluster<Message, D
     cluster.run(pick(stream, [2, 50, 400]))
 
     const isNewest = copies.size === cluster.voters.length - 1
-    if (isNewest) makeLag(cluster, id, stream)
+    if (isNewest || chance(stream, 0.3)) makeLag(cluster, id, stream)
     copies.set(id, cluster.node(id).disk.copy())
   }
   return copies
