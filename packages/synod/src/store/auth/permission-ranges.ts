@@ -6,7 +6,7 @@ import type { Permission, Role } from './user-records.ts'
 // which permission a grant replaces, and which one a revocation removes.
 
 /** A range of keys, from `key` up to but excluding `rangeEnd`. */
-export type Range = Pick<Permission, 'key' | 'rangeEnd'>
+type Range = Pick<Permission, 'key' | 'rangeEnd'>
 
 /** Whether two ranges count as the same one. */
 export type RangeComparison = (a: Range, b: Range) => boolean
