@@ -84,10 +84,10 @@ export class MemberProgram implements Program {
 
   /**
    * The next process starts with `--accept-reverted-majority`. That flag lets a cluster go on after the disks of most
-   * members were replaced with older copies.
+   * members were replaced with older copies. `restoreName` is the flag's value, if it has one.
    */
-  acceptRevertedMajority(): void {
-    this.config = { ...this.config, acceptRevertedMajority: true }
+  acceptRevertedMajority(restoreName?: string): void {
+    this.config = { ...this.config, acceptRevertedMajority: true, restoreName }
   }
 
   async main(process: Process): Promise<void> {

@@ -178,10 +178,10 @@ export class SimulatedWorld implements World {
 
   /**
    * Gives every member `--accept-reverted-majority` from its next start on. That flag lets a cluster go on after the
-   * disks of most members were replaced with older copies.
+   * disks of most members were replaced with older copies. `restoreName` is the flag's value, if it has one.
    */
-  acceptRevertedMajority(): void {
-    for (const program of this.programs.values()) program.acceptRevertedMajority()
+  acceptRevertedMajority(restoreName?: string): void {
+    for (const program of this.programs.values()) program.acceptRevertedMajority(restoreName)
   }
 
   machine(name: string): Machine {

@@ -18,6 +18,8 @@ import type { Trial } from './trial.ts'
  * data had come. It saves them only now and then, but always within this time.
  */
 const watermarksSavedMs = 6500
+/** A member that starts this late has missed the wait of an unnamed consent. */
+const lateStartMs = 20_000
 /** How long the cluster may take to accept a write. Even the slowest simulated member can start twice in this time. */
 const recoveryMs = 90_000
 /** How long a client may take to reconnect, and to renew its lease. */
@@ -44,8 +46,7 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   // Stop all members, put the copies back, and start the members again.
   const restarts = world.members.map((name) => world.inject('crash', name))
   for (const restore of restoreCopies) restore()
-  world.acceptRevertedMajority()
-  for (const restart of restarts) restart()
+  await startConsenting(trial, restarts)
 
   // The cluster must work again. A new client checks that, while the first one stays idle: its watch and its lease have
   // to notice the recovery by themselves.
@@ -70,6 +71,20 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   const outcome = await Promise.race([watchEnd, sleep(noticeMs)])
   if (!(outcome instanceof Compacted)) throw violation(clientsNotice, 'a watch did not fail as Compacted')
   trial.count('recoveries from restored volumes')
+}
+
+/** Starts the members with `--accept-reverted-majority`. If that names the restore, one of them starts late. */
+async function startConsenting({ world }: Trial, restarts: readonly (() => void)[]): Promise<void> {
+  const draws = world.site.draws.for('consent')
+  const isNamed = chance(draws, 0.5)
+  const lateRestart = isNamed ? pick(draws, restarts) : undefined
+
+  world.acceptRevertedMajority(isNamed ? '2027-01-01' : undefined)
+  for (const restart of restarts) if (restart !== lateRestart) restart()
+  if (lateRestart === undefined) return
+
+  await sleep(lateStartMs)
+  lateRestart()
 }
 
 /** Copies volumes at different times, with writes in between. Returns the functions that put the copies back. */

@@ -23,15 +23,15 @@ export function restoreOlderCopies<Message, Durable>(
 
   for (const id of cluster.voters) cluster.kill(id)
   for (const [id, copy] of copies) cluster.node(id).disk.revert(copy)
-  for (const id of shuffled(stream, cluster.voters)) {
-    cluster.startConsenting(id)
-    cluster.run(pick(stream, [0, 0.2, 1]) * cluster.electionTimeout)
-  }
+  startVoters(cluster, stream)
   crashDuringRecovery(cluster, stream)
 
   checks.continues.markInForce()
   const list = cluster.tryWrite() ? cluster.agreedList() : undefined
   if (list === undefined) return checks.continues.fail(`after the restore, ${cluster.describeVoters()}`)
+
+  if (cluster.restoreName !== undefined && !cluster.hasBegunRecovery)
+    return checks.continues.fail(`the restore has a name, but no recovery was held: ${cluster.describeVoters()}`)
 
   checks.keepsPrefix.markInForce()
   const survivors = list.filter((value) => oldHistory.includes(value))
@@ -42,6 +42,16 @@ export function restoreOlderCopies<Message, Durable>(
     `the writes ${oldHistory.join(' ')} were acknowledged, ${writesInEveryCopy} of them before the first copy, ` +
       `but the cluster continues with ${survivors.join(' ')}`,
   )
+}
+
+/** Starts the voters one after another. Only with a named restore do they wait more than ten election timeouts. */
+function startVoters<Message, Durable>(cluster: RestoredCluster<Message, Durable>, stream: RandomState): void {
+  const pauseTimeouts = cluster.restoreName === undefined ? [0, 0.2, 1] : [0, 1, 15]
+
+  for (const [i, id] of shuffled(stream, cluster.voters).entries()) {
+    if (i > 0) cluster.run(pick(stream, pauseTimeouts) * cluster.electionTimeout)
+    cluster.startConsenting(id)
+  }
 }
 
 /** Makes copies of which the newest shows that all others are outdated. */

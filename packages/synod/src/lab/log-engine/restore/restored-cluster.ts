@@ -18,8 +18,10 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
   voters: readonly NodeId[]
   /** The client's writes that have succeeded, in order. */
   readonly acknowledged: number[] = []
-  /** The members that get `acceptRevertedMajority` at their next start. */
-  private readonly consenting: Set<NodeId>
+  /** The name that the operator gives the restore, or undefined for an unnamed consent. */
+  restoreName: string | undefined
+  /** The value of `acceptRevertedMajority` that each member gets at its next start. */
+  private readonly consents: Map<NodeId, string | true>
   private nextValue = 1
 
   constructor(
@@ -29,15 +31,15 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
     context: Pick<RestoreContext, 'seed' | 'log' | 'beat'>,
   ) {
     const { seed, log = () => undefined } = context
-    const consenting = new Set<NodeId>()
+    const consents = new Map<NodeId, string | true>()
     super(nodes, engine, { seed, log, options }, (parts) => {
-      const acceptRevertedMajority = consenting.has(parts.options.self)
+      const acceptRevertedMajority = consents.get(parts.options.self) ?? false
       return new Member({ ...parts, options: { ...parts.options, acceptRevertedMajority } })
     })
 
     this.electionTimeout = options.electionTimeout ?? defaultMemberOptions.electionTimeout
     this.voters = nodes
-    this.consenting = consenting
+    this.consents = consents
     this.onEvent = ({ id, halted }) => {
       context.beat()
       if (halted?.code === 'reverted') this.schedule.after(0, () => this.supervise(id))
@@ -56,7 +58,7 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
 
   /** Starts a stopped member with the operator's consent to a recovery. */
   startConsenting(id: NodeId): void {
-    this.consenting.add(id)
+    this.consents.set(id, this.restoreName ?? true)
     this.start(id)
   }
 

@@ -7,7 +7,7 @@ import {
   type RandomState,
 } from '../../../core/index.ts'
 import { defaultMemberOptions, type EngineEnvironment, type MemberOptions } from '../../../member/index.ts'
-import { Draws, pick, type Restore, type RestoreContext } from '../../../simulator/index.ts'
+import { chance, Draws, pick, type Restore, type RestoreContext } from '../../../simulator/index.ts'
 import type { EngineParts } from '../../../testing/index.ts'
 import { optionsForAdminOperations } from '../store/member-settings.ts'
 import type { StoreSettings } from '../tested-engine.ts'
@@ -37,6 +37,7 @@ export function runRestore<Message, Durable>(
   const options = memberOptionsFor(restore, settings.member)
   const parts: EngineParts<Message, Durable> = { codec: engine.codec, engine: (env) => engine.create(env, settings) }
   const cluster = new RestoredCluster(nodes, parts, options, context)
+  if (chance(new Draws(seed).for('consent'), 0.5)) cluster.restoreName = '2027-01-01'
 
   cluster.startAll()
   cluster.write(pick(stream, [1, 5, 30]))
