@@ -86,7 +86,7 @@ test('a lock is lost although its lease was recovered, and a registration is wri
 test('a renewal in another cluster does not extend a lease', async () => {
   const proxy = await movableProxyTo(await startCluster({ token: 'old', puts: ['a=1'] }))
   const recovered = await startCluster({ token: 'new', puts: ['a=1'] })
-  // The lease is renewed after a third of its TTL, which is when the client reaches the other cluster.
+  // The lease is renewed every third of its TTL, which is when the client reaches the other cluster.
   const ttlSeconds = 6
   const { id, signal } = await connectForTest(proxy.url).lease(ttlSeconds)
   await recreateLease(recovered, id)

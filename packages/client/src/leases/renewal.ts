@@ -14,6 +14,8 @@ export const renewalsPerTime = 3
  * log, which can take most of a short TTL under heavy load. A lock that is held only briefly is never renewed.
  */
 const firstRenewalMs = 100
+/** A lease with at least this TTL has enough time to wait for the log, so it needs no early renewal. */
+const longTtlSeconds = 60
 /** The pause after a failed renewal. */
 const retryPauseMs = 300
 
@@ -87,7 +89,9 @@ class Renewal {
     this.clusterId = clusterId
     this.generation = generation
     this.ended = ended
-    this.timer = this.scheduleRenewal(Math.min(firstRenewalMs, this.interval(seconds)))
+
+    const interval = this.interval(seconds)
+    this.timer = this.scheduleRenewal(seconds < longTtlSeconds ? Math.min(firstRenewalMs, interval) : interval)
   }
 
   stop(): void {
