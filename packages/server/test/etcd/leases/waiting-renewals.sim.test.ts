@@ -213,7 +213,7 @@ test('a member that the leader does not hear still sends the holder to another m
     const { leader, follower } = await rolesOf(trial)
     const id = await grant(trial.connectAdmin(leader), 60)
     for (const peer of trial.world.members.filter((name) => name !== follower))
-      trial.world.inject('drop-outgoing', follower, { peer })
+      trial.world.inject('firewall', follower, { peer })
     await sleep(6000)
 
     const holder = new StreamHolder(trial, [follower, leader])
