@@ -170,28 +170,21 @@ describe.each(['leader', 'follower'] as const)('at the %s', (role) => {
     }))
 
   test('a lease does not expire while the leader waits for a read', () =>
-    // Each revision takes the state machines 100 ms.
-    simulate({ bottlenecks: slowStateMachines(100) }, async (trial) => {
+    simulate({ members: 5 }, async (trial) => {
       const roles = await rolesOf(trial)
       const admin = trial.connectAdmin(roles[role])
       const id = await grant(admin, 3)
       await renewLease(admin, id)
 
-      await sleep(1000)
-      const put = rpc('/etcdserverpb.KV/Put', { key: Buffer.from('slow') })
-      const writer = trial.connectAdmin(roles.leader)
-      const writes = Promise.all(Array.from({ length: 40 }, async () => writer.change(...put)))
-      await sleep(500)
+      // The renewal arrives 300 ms before the lease would expire, and a quorum responds only 400 ms after that time.
+      await sleep(2700)
+      const others = trial.world.members.filter((name) => name !== roles.leader && name !== roles.follower)
+      for (const name of others) trial.world.inject('pause', name, { duration: 700 })
       const { ttl } = await renewLease(admin, id)
-      await writes
 
       expect(ttl).toBe(3)
     }))
 })
-
-function slowStateMachines(time: number): NonNullable<CheckOptions['bottlenecks']> {
-  return ['m1', 'm2', 'm3'].map((node) => ({ type: 'apply', node, time }))
-}
 
 test('renewals are acknowledged while all disks are full for longer than a checkpoint allows ahead', () =>
   simulate({}, async (trial) => {
