@@ -23,8 +23,8 @@ const fillerBytes = 30_000
 const fillerWrites = 10
 
 /** The first two hit all members. */
-export const hindrances = ['hanging-disk', 'full-disk', 'lagging-follower'] as const
-export type Hindrance = (typeof hindrances)[number]
+const hindrances = ['hanging-disk', 'full-disk', 'lagging-follower'] as const
+type Hindrance = (typeof hindrances)[number]
 
 /** The cluster must have no other faults. By default, the seed chooses the hindrance. */
 export async function checkLeaseIsKept(
