@@ -1,8 +1,8 @@
-import type { SimulatedNode } from './simulated-node.ts'
-import type { RunContext } from './subject.ts'
-
-/** The part of a run that its checks report to. */
-export type CheckContext = Pick<RunContext<SimulatedNode>, 'checks' | 'violation'>
+/** The part of a `RunContext` that its checks report to. */
+export interface CheckContext {
+  readonly checks?: Map<string, boolean>
+  violation(invariant: string, message: string): void
+}
 
 /**
  * A named check of one simulated run, other than an invariant. A check can pass merely because the run never reached
