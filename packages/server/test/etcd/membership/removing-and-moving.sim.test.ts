@@ -105,3 +105,34 @@ test('a moved member that cannot tell whether its flags are current serves, and 
     await untilWritable(cluster, 3)
     expect(await listMembers(cluster)).toContainEqual(expect.objectContaining({ name: 'm3', peerURLs: [oldUrl] }))
   }))
+
+test('members that have exchanged addresses publish their client URLs, and their peer URLs once those are free', () =>
+  simulateMembers(3, {}, async (cluster) => {
+    const second = cluster.member(2)
+    const third = cluster.member(3)
+    const listed = async (name: string): Promise<unknown> =>
+      (await listMembers(cluster)).find((member) => member.name === name)
+    // After this move, the flags differ from those of the first start, so the members publish their peer URLs.
+    await move(cluster, 2, 'new')
+    await untilWritable(cluster, 2)
+    await sleep(2000)
+
+    await second.stop()
+    await third.stop()
+    const { url, peerUrl } = second
+    Object.assign(second, { url: third.url, peerUrl: third.peerUrl })
+    Object.assign(third, { url, peerUrl })
+    const initialCluster = cluster.members.map((member) => `${member.name}=${member.peerUrl}`).join(',')
+    await Promise.all([second.start({ initialCluster }), third.start({ initialCluster })])
+    await untilWritable(cluster, 2)
+    await sleep(5000)
+
+    expect(await listed('m2')).toMatchObject({ clientURLs: [second.url], peerURLs: [third.peerUrl] })
+    expect(await listed('m3')).toMatchObject({ clientURLs: [third.url], peerURLs: [second.peerUrl] })
+
+    await cluster.ask(1, 'Cluster/MemberUpdate', { ID: String(second.id), peerURLs: ['http://127.0.0.1:1'] })
+    await sleep(5000)
+
+    expect(await listed('m2')).toMatchObject({ peerURLs: [second.peerUrl] })
+    expect(await listed('m3')).toMatchObject({ peerURLs: [third.peerUrl] })
+  }))

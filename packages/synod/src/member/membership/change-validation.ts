@@ -101,10 +101,10 @@ function diskProblem(id: NodeId, disk: string | undefined, context: ValidationCo
 }
 
 /** Each address must be a valid URL, and must not belong to another member. */
-function addressProblem(
+export function addressProblem(
   id: NodeId,
   peerUrls: readonly string[],
-  context: ValidationContext,
+  context: Pick<ValidationContext, 'membership'>,
 ): ChangeRefusal | undefined {
   const { contacts } = context.membership
   const invalidUrl = peerUrls.find((url) => addressIn(url) === undefined)

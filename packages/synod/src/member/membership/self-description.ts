@@ -7,6 +7,7 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
+import { addressProblem } from './change-validation.ts'
 import { mergeContact, withRestore, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
@@ -40,6 +41,8 @@ export class SelfDescription {
   /** The name of the restore that the contact must record, if any. */
   private restoreName: string | undefined
   private isUpdateInFlight = false
+  /** Whether the leader has refused this member's peer URLs, because one of them was recorded for another member. */
+  private wasAddressTaken = false
   /** The last problem that was logged, so that retries do not log it again. */
   private loggedProblem: string | undefined
 
@@ -98,10 +101,11 @@ export class SelfDescription {
     if (isBeingRemoved) return
 
     // Contacts are JSON strings. Our values are published if merging them into the recorded contact changes nothing.
-    let contact = writeContact({ ...this.description, disk: diskId })
+    let contact: string
     const isPublishedIn = ({ contacts }: Membership): boolean =>
       mergeContact(contacts[self], contact) === contacts[self]
     try {
+      contact = writeContact({ ...this.publishableDescription(membership), disk: diskId })
       if (this.restoreName !== undefined) contact = withRestore(contact, membership.contacts[self], this.restoreName)
 
       if (isPublishedIn(membership)) {
@@ -126,6 +130,18 @@ export class SelfDescription {
     this.publish(self, contact)
   }
 
+  /**
+   * The description, without its peer URLs while another member has one of them. Members that have exchanged addresses
+   * would otherwise block each other's client URLs and features too, because the leader refuses an update as a whole.
+   */
+  private publishableDescription(membership: Membership): MemberDescription | undefined {
+    if (!this.wasAddressTaken || this.description === undefined) return this.description
+
+    const { peerUrls = [], ...otherFields } = this.description
+    const isStillTaken = addressProblem(this.core.options.self, peerUrls, { membership }) !== undefined
+    return isStillTaken ? otherFields : this.description
+  }
+
   private publish(self: NodeId, contact: string): void {
     this.isUpdateInFlight = true
     this.requestChange([{ type: 'update', id: self, contact }], (outcome) => {
@@ -136,8 +152,19 @@ export class SelfDescription {
 
       // Every failure is retried, without a limit. Only those that need the operator's attention are logged.
       if (outcome instanceof Rejected && operatorErrorCodes.has(outcome.detail.code)) this.logProblem(outcome.message)
+      if (outcome instanceof Rejected && outcome.detail.code === 'exists') this.handleTakenAddress(outcome.message)
       this.scheduleRetry()
     })
+  }
+
+  private handleTakenAddress(why: string): void {
+    if (this.wasAddressTaken) return
+    this.wasAddressTaken = true
+
+    this.core.ports.log.warn(
+      `cannot record this member's new peer address yet: ${why}. It will be recorded once that member has another ` +
+        'address. If members have exchanged addresses, give one of them an unused address for a moment',
+    )
   }
 
   private logProblem(why: string): void {
