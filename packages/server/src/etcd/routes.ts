@@ -117,12 +117,14 @@ function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, han
  * Returns why this member does not serve the call now, or undefined if it does. A removed member serves no calls, and a
  * learner serves few. A call with the `hasleader` metadata is refused at once if there is no leader.
  */
-function whyNotServed({ member, leader }: EtcdParts, call: Pick<Unary, 'metadata'>, rpc: Rpc): Status | undefined {
+function whyNotServed(etcd: EtcdParts, call: Pick<Unary, 'metadata'>, rpc: Rpc): Status | undefined {
+  const { member, leader } = etcd
   if (member.replica.isRemoved) return { ...serverStopped, reason: 'this member was removed from the cluster' }
   if (rpc.servedBy === 'voters' && member.isLearner) return notForLearners
 
   if (leader.isServing || call.metadata('hasleader') !== 'true') return undefined
   if (renewsLeases(rpc) && leader.servesRenewals) return undefined
+  if (issuesJwt(etcd, rpc) && leader.isLastResortForRenewals) return undefined
 
   const reason = leader.problem
   return reason === undefined ? noLeader : { ...noLeader, reason }
@@ -130,6 +132,11 @@ function whyNotServed({ member, leader }: EtcdParts, call: Pick<Unary, 'metadata
 
 function renewsLeases(rpc: Rpc): boolean {
   return rpc.kind === 'stream' && rpc.carries === 'renewals'
+}
+
+/** An expired JWT ends a stream of renewals. Unlike a simple token, a new one needs no write to the log. */
+function issuesJwt({ config }: EtcdParts, rpc: Rpc): boolean {
+  return rpc.kind !== 'stream' && rpc.isLogin === true && config.auth.jwt !== undefined
 }
 
 /** The leader checks the caller of a forwarded renewal. This member's own store may be too far behind for that. */

@@ -1,5 +1,7 @@
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { folderWith } from '../../../test/fixtures/etcd-files.ts'
 import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
@@ -12,8 +14,8 @@ import { until } from '../../../test/fixtures/until.ts'
 const problem = 'the disk does not respond'
 const noLeader = { code: grpcCodes.unavailable, message: 'etcdserver: no leader' }
 
-async function started(): Promise<{ node: OneNode; client: EtcdClient }> {
-  const node = await startedNode({ electionTimeout: 50, heartbeatInterval: 10 })
+async function started(authToken = 'simple'): Promise<{ node: OneNode; client: EtcdClient }> {
+  const node = await startedNode({ electionTimeout: 50, heartbeatInterval: 10, authToken })
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
   return { node, client }
@@ -72,6 +74,24 @@ test('renewals are served as long as no other voter is healthy', async () => {
   renewals.send({ ID: '1' })
 
   expect(await renewals.next()).toMatchObject({ TTL: '100' })
+})
+
+// When its JWT expires, etcd's Go client logs in again with the metadata of its renewal stream.
+test('a login for a JWT is served as long as no other voter is healthy', async () => {
+  const keyFile = join(folderWith({ key: 'k'.repeat(32) }), 'key')
+  const { node, client } = await started(`jwt,sign-method=HS256,priv-key=${keyFile}`)
+  const root = { name: 'root', password: 'secret' }
+  await client.call('Auth/UserAdd', root)
+  await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' })
+  await client.call('Auth/AuthEnable', {})
+  const logIn = async (): Promise<unknown> => client.call('Auth/Authenticate', root, { hasleader: 'true' })
+  node.replica.problem = problem
+
+  node.replica.peerHealth = [{ id: 'another', condition: 'disk-stalled' }]
+  expect(await logIn()).toHaveProperty('token')
+
+  node.replica.peerHealth = [{ id: 'another', condition: 'healthy' }]
+  expect(await logIn()).toMatchObject({ error: noLeader })
 })
 
 test('a waiting lock ends without a leader if it requires one, and always if the member cannot apply entries', async () => {

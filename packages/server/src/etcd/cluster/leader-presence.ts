@@ -72,6 +72,14 @@ export class LeaderPresence {
     return leaderHas(member, features.forwardedRenewals) || !this.isAnotherVoterHealthy
   }
 
+  /**
+   * Whether this member can renew leases, and no other voter is healthy. A holder whose token has expired must then be
+   * able to log in here. Otherwise it is better sent to a healthy voter, because a login waits for this member's store.
+   */
+  get isLastResortForRenewals(): boolean {
+    return this.servesRenewals && !this.isAnotherVoterHealthy
+  }
+
   private get isAnotherVoterHealthy(): boolean {
     const { replica, identity } = this.member
     const { learners } = replica.status.membership
