@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Cluster } from '../cluster/cluster.ts'
+import { Rejected } from '../errors.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 
@@ -31,4 +32,23 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
     expect(clock.left).toBeGreaterThan(0)
   }
   renewals.close()
+})
+
+test('a lease whose renewals are denied is lost with that reason, shortly before its time is up', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime'] })
+  onTestFinished(() => void vi.useRealTimers())
+
+  const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
+  const permissionDenied = 7
+  vi.spyOn(cluster, 'ask').mockRejectedValue(new Rejected('permission denied', permissionDenied))
+  const clock = new LeaseClock()
+  clock.renewed(process.hrtime.bigint(), 10)
+  const ended = vi.fn()
+
+  new Renewals(cluster).keep(1n, { seconds: 10, clock, clusterId: 1n, ended })
+
+  await vi.advanceTimersByTimeAsync(8000)
+  expect(ended).not.toHaveBeenCalled()
+  await vi.advanceTimersByTimeAsync(900)
+  expect(ended).toHaveBeenCalledExactlyOnceWith('it was not renewed within its TTL: permission denied')
 })

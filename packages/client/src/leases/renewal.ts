@@ -18,6 +18,8 @@ const firstRenewalMs = 100
 const longTtlSeconds = 60
 /** The pause after a failed renewal. */
 const retryPauseMs = 300
+/** The gRPC status code with which a member refuses a caller that lacks a permission. */
+const permissionDenied = 7
 
 /** Renews a lease once. Any member can serve this, and repeating it is harmless. */
 export async function renewLease(
@@ -125,7 +127,11 @@ class Renewal {
     const response = await this.sendRenewal(left, signal)
     if (signal.aborted) return
 
-    if (response === 'no response') {
+    // A permission may be granted again, so a denial is final only when there is no time for another attempt.
+    if (response === 'denied' && this.clock.left <= 2 * retryPauseMs)
+      return this.reportLost('it was not renewed within its TTL: permission denied')
+
+    if (response === 'no response' || response === 'denied') {
       this.timer = this.scheduleRenewal(retryPauseMs)
       return
     }
@@ -149,7 +155,7 @@ class Renewal {
   private async sendRenewal(
     timeout: number,
     signal: AbortSignal,
-  ): Promise<LeaseAnswer | 'other cluster' | 'no response'> {
+  ): Promise<LeaseAnswer | 'other cluster' | 'denied' | 'no response'> {
     let hasMetOtherCluster = false
     // Another cluster's response says nothing about this lease. The decoder reports such a member as unavailable, so
     // that `ask` moves on to the other endpoints.
@@ -166,6 +172,7 @@ class Renewal {
       return await this.cluster.ask(keepAlivePath, write, read, timeout, signal)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
+      if (error.code === permissionDenied) return 'denied'
       return hasMetOtherCluster ? 'other cluster' : 'no response'
     }
   }
