@@ -33,6 +33,7 @@ describe('invalid arguments are reported before anything is simulated', () => {
   // The arguments are functions, because the files that they write belong to one test.
   const invalidInputs: { name: string; args: () => string[]; message: RegExp }[] = [
     { name: 'an unknown protocol', args: () => ['rafft'], message: /unknown protocol "rafft": did you mean raft\?/ },
+    { name: 'a misspelled system', args: () => ['sever'], message: /did you mean server\?/ },
     {
       name: 'a missing module',
       args: () => ['./zab.ts'],

@@ -59,8 +59,10 @@ export async function simulateSystem(
   { jobs, program, hangsAfter }: ThreadOptions,
 ): Promise<number> {
   const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
-  if (unsupported !== undefined)
-    throw new UsageError(`--${unsupported} cannot be used with ${system}. Replay a run with --seed`)
+  if (unsupported !== undefined) {
+    const advice = unsupported === 'artefact' ? '. Replay a run with --seed' : ''
+    throw new UsageError(`--${unsupported} cannot be used with ${system}${advice}`)
+  }
 
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()

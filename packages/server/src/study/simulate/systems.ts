@@ -1,7 +1,7 @@
 // Besides protocols, `synod simulate` runs two whole _systems_: the server with its clients, and `replicate()`. Each has
 // a scenario of its own, and neither uses plans or replay files.
 
-const systems = ['server', 'replicate'] as const
+export const systems = ['server', 'replicate'] as const
 
 export type System = (typeof systems)[number]
 
