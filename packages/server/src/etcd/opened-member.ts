@@ -21,6 +21,8 @@ export interface OpenedMember {
     readonly leaseQueries?: LeaseQueryLink
     /** What a repair of this member's data is waiting for, as text for the operator. */
     readonly repairWaitsFor?: string | undefined
+    /** What keeps the cluster from recovering from restored volumes, as text for the operator. */
+    readonly recoveryObstacle?: string | undefined
     /** The duration of the slowest recent disk sync, or 0 if none was slow. */
     readonly slowSyncTime?: number
     /**

@@ -12,6 +12,9 @@ export const cannotApplyError: string = 'this member cannot apply new entries: '
 /** In `StatusResponse.errors`, while a repair is held up. What it needs follows, with members named by their IDs. */
 export const repairWaitError: string = 'the repair is waiting for '
 
+/** In `StatusResponse.errors`, while a recovery from restored volumes is held up. It names members by their IDs. */
+export const recoveryError: string = 'recovery: '
+
 /** The reason with which a member refuses a call while it is being repaired. */
 export const repairRefusal: string = 'the log of this member is being repaired from its peers'
 

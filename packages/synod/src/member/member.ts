@@ -237,6 +237,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.repairProgress.waitsFor
   }
 
+  /** @internal What keeps the cluster from recovering from a reverted majority, if this member accepts that. */
+  get recoveryObstacle(): string | undefined {
+    return this.recovery?.obstacle
+  }
+
   /** @internal The slowest of the journal's recent syncs, or 0 if none was slow. */
   get slowSyncTime(): number {
     return this.core.syncTimes.own.usual

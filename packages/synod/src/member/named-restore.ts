@@ -109,12 +109,15 @@ export class NamedRestore {
   advance(): void {
     if (this.progress === 'recorded') return
 
-    const { status, engine } = this.core
+    const { status, engine, ports } = this.core
     if (status.leader !== undefined) this.hasFoundLeader = true
 
     const isMembershipNew = status.membership !== this.searchedMembership
     this.searchedMembership = status.membership
-    if (isMembershipNew && isRecordedIn(status.membership, this.name)) return this.enter('recorded')
+    if (isMembershipNew && isRecordedIn(status.membership, this.name)) {
+      ports.log.info(`the restore "${this.name}" is recorded as done. Another restore needs a new name`)
+      return this.enter('recorded')
+    }
 
     if (!this.isNew || this.generationBeforeRecovery === undefined) return
     const decidedGeneration = generationOf(engine.snapshotAt(status.decided).term)

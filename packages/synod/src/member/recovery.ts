@@ -33,7 +33,7 @@ const reportWaitTimeouts = 10
 
 /** The advice of a member that waits without limit. */
 const ifVoterIsGone =
-  'If one of them is gone for good, recover from the member with the newest copy instead ' +
+  'If one of them is gone for good, recover from the member with the newest copy instead, without this setting ' +
   '(docs/operate/disaster-recovery.md, or docs/replicate/operations.md for replicate())'
 
 /**
@@ -127,6 +127,13 @@ export class Recovery {
     this.waitForReportsUntil = 0
     if (this.mustAbstain()) this.setStage('abstaining')
     else this.setStage(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
+  }
+
+  /** What keeps the cluster from recovering, as text for an operator. Undefined if nothing does. */
+  get obstacle(): string | undefined {
+    const type = this.streak?.type
+    const isBlocked = type === 'incomplete' || type === 'damaged' || type === 'forked'
+    return isBlocked ? this.loggedText : undefined
   }
 
   /** Whether the named restore keeps this member out of ordinary elections. */

@@ -10,6 +10,7 @@ import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import {
   cannotApplyError,
   catchUpRefusal,
+  recoveryError,
   repairingError,
   repairRefusal,
   repairWaitError,
@@ -79,11 +80,9 @@ export function titleOfMember(id: bigint, members: readonly Member[]): string {
   return name === '' ? hexadecimal(id) : name
 }
 
-/**
- * A member under repair reports an error that lists the IDs of the peers it waits for. This replaces them with names.
- */
+/** The errors about a repair or a recovery list the IDs of peers. This replaces them with names. */
 export function withMemberNames(error: string, members: readonly Member[]): string {
-  if (!error.startsWith(repairWaitError)) return error
+  if (!error.startsWith(repairWaitError) && !error.startsWith(recoveryError)) return error
 
   return error.replaceAll(/\b[0-9a-f]{16}\b/g, (id) => printable(titleOfMember(BigInt(`0x${id}`), members)))
 }

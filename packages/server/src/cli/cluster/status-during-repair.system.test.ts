@@ -52,6 +52,15 @@ describe.each(['status', 'doctor'])('%s', (command) => {
 
     expect(stdout).toContain('the repair is waiting for a response from m1, 00000000000000b2, or a new entry')
   })
+
+  test('says what holds up a recovery from restored volumes', async () => {
+    const { replica, url } = await startedNode()
+    Object.assign(replica, { recoveryObstacle: `member ${replica.self} has committed other entries` })
+
+    const { stdout } = await runHere([command, '--endpoints', url])
+
+    expect(stdout).toContain('recovery: member m1 has committed other entries')
+  })
 })
 
 describe('a member under repair that refuses to list the members', () => {

@@ -2,7 +2,7 @@ import type { Unary } from 'synod/internal/grpc'
 import type { ClusterHealth } from 'synod/internal/member'
 import { etcdClusterVersion, etcdVersion, synodVersion } from '../../base/version.ts'
 import { alarmText } from '../../proto/alarm-text.ts'
-import { repairingError, repairWaitError } from '../../proto/status-errors.ts'
+import { recoveryError, repairingError, repairWaitError } from '../../proto/status-errors.ts'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
 import { noLeader } from '../statuses.ts'
@@ -96,7 +96,8 @@ function problemsOf({ member, leader, space }: Parts): string[] {
   // A repair restores a member's damaged log from its peers.
   const { replica } = member
   if (replica.status.repairing) problems.push(repairingError)
-  const { repairWaitsFor } = replica
+  const { repairWaitsFor, recoveryObstacle } = replica
   if (repairWaitsFor !== undefined) problems.push(repairWaitError + repairWaitsFor)
+  if (recoveryObstacle !== undefined) problems.push(recoveryError + recoveryObstacle)
   return problems
 }

@@ -80,9 +80,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.startNaming('first', ['a', 'b'])
     expect(cluster.takesWrites(8000)).toBe(false)
     expect(cluster.hasLogged('accept it too: c. If one of them is gone for good, recover from')).toBe(true)
+    expect(cluster.present('a').recoveryObstacle).toContain('accept it too: c.')
 
     cluster.startNaming('first', ['c'])
     expect(cluster.takesWrites(5000)).toBe(true)
+    expect(cluster.present('a').recoveryObstacle).toBeUndefined()
     expect(cluster.agree()).toBe(true)
     expect(cluster.missingAt('a', newest)).toEqual([])
   })
@@ -117,6 +119,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(cluster.takesWrites(2000)).toBe(true)
     expect(generationAt(cluster, 'a')).toBe(generation)
+    expect(cluster.hasLogged('a info the restore "first" is recorded as done')).toBe(true)
   })
 
   test('a name that is left on does not accept the next restore', () => {
