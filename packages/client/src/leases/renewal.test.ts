@@ -43,7 +43,7 @@ test('a lease whose renewals are denied is lost with that reason, shortly before
   vi.spyOn(cluster, 'ask').mockRejectedValue(new Rejected('permission denied', permissionDenied))
   const clock = new LeaseClock()
   clock.renewed(process.hrtime.bigint(), 10)
-  const ended = vi.fn()
+  const ended = vi.fn<(why: string) => void>()
 
   new Renewals(cluster).keep(1n, { seconds: 10, clock, clusterId: 1n, ended })
 
