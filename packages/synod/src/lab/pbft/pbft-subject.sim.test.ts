@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { drawPlan, simulate } from '../../simulator/index.ts'
+import { drawPlan, simulate, type Plan } from '../../simulator/index.ts'
 import { pbftSubject, type PbftSettings } from './index.ts'
 
 // Goal: despite network, clock, disk and machine faults, and arbitrary messages from up to f replicas, the honest
@@ -79,4 +80,14 @@ test('on healthy links, a backup that withholds its requests from the primary ca
 
   expect(run.violation).toBe(undefined)
   expect(run.reached).not.toContain('a view after the first')
+})
+
+test('the checks see the state of a reverted member again once it has restarted', () => {
+  // Member a starts on an older copy, halts, restarts and is repaired. It then acknowledges the removal of d.
+  const file = new URL('testdata/removal-after-a-revert.json', import.meta.url)
+  const { plan } = JSON.parse(readFileSync(file, 'utf8')) as { plan: Plan }
+
+  const run = simulate(pbftSubject, plan)
+
+  expect(run.violation).toBe(undefined)
 })

@@ -13,7 +13,7 @@ import type { HistoryJudge } from '../log-engine/checks/judge-history.ts'
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { StoreRun } from '../log-engine/store/store-run.ts'
 import { drawOperation, pace } from '../log-engine/store/store-workload.ts'
-import type { ObservedEngine, StoreMember, TestedEngine } from '../log-engine/tested-engine.ts'
+import type { StoreMember, TestedEngine } from '../log-engine/tested-engine.ts'
 import { liarsMax } from './attacks.ts'
 import { BlameCheck, blameCheckName } from './blame-check.ts'
 import { pbftAdministration } from './administration.ts'
@@ -63,7 +63,14 @@ function testedPbft(
       if (liars[id] !== undefined) return observer
 
       honestReplicas.set(id, observer)
-      return needsOldBlaming(plan) ? observer : withBlameCheck(observer, blameVerdict)
+      const checked = needsOldBlaming(plan) ? observer : withBlameCheck(observer, blameVerdict)
+
+      // A reverted member has a second observer until it restarts. The one that has created its engine has its state.
+      const engine: ObservedPbft['engine'] = (env, durableCount) => {
+        honestReplicas.set(id, observer)
+        return checked.engine(env, durableCount)
+      }
+      return overlay(observer, { engine })
     },
   }
 }
@@ -98,16 +105,16 @@ function votersToIntroduce(
 
 /**
  * The run calls an observer's `engine` at each start of its replica, to create the protocol instance. This returns a
- * variant of the observer whose `engine` also puts a new `BlameCheck` around that instance.
+ * variant of that method, which also puts a new `BlameCheck` around that instance.
  */
-function withBlameCheck(observer: ObservedPbft, blameVerdict: Check): ObservedEngine<Message, Durable, ObservedPbft> {
+function withBlameCheck(observer: ObservedPbft, blameVerdict: Check): Pick<ObservedPbft, 'engine'> {
   const engine: ObservedPbft['engine'] = (env, durableCount) => {
     // First `watch` wraps `env`, so that the check sees the messages sent through it. Then it calls back, and the
     // original observer creates the engine with that wrapper.
     const check = new BlameCheck(blameVerdict)
     return check.watch(env, (watchedEnv) => observer.engine(watchedEnv, durableCount))
   }
-  return overlay(observer, { engine })
+  return { engine }
 }
 
 /**
