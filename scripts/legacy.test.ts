@@ -16,7 +16,7 @@ const exceptions = [
   'synod/src/simulator/virtual/virtual-link.ts: lift',
   'synod/src/simulator/world.ts: visit',
   // The member creates this object, and passes it to a user's storage.
-  'synod/src/machine/storage.ts: isFinalized',
+  'synod/src/machine/contract/storage.ts: isFinalized',
   // Fields of plain data, which a user passes in and the command line loads.
   'synod/src/simulator/subject.ts: withFastFailover',
   'synod/src/simulator/swarm.ts: fastFailover',

@@ -77,7 +77,7 @@ const realmBound = new RegExp(
 )
 const realmChecks = 'packages/synod/src/core/realms.ts'
 /** Its results are replicated state, which must be the same in every release. */
-const storedErrors = 'packages/synod/src/machine/thrown.ts'
+const storedErrors = 'packages/synod/src/machine/values/thrown.ts'
 
 /** Finds type checks in the published packages that fail for a value from another realm, as they do under Jest. */
 export function realmBoundChecks({ path, text }: SourceFile): string[] {

@@ -14,7 +14,7 @@ import {
   readPeerMessage,
   writePeerMessage,
   type PeerMessage,
-} from '../../../packages/synod/src/member/peer-messages.ts'
+} from '../../../packages/synod/src/member/base/peer-messages.ts'
 import { FrameBatch } from '../../../packages/synod/src/runtime/transport/frame-batch.ts'
 import { FrameReader } from '../../../packages/synod/src/runtime/transport/frames.ts'
 import * as handshake from '../../../packages/synod/src/runtime/transport/handshake.ts'

@@ -17,7 +17,7 @@ describe('the selection', () => {
   const raft = mutant('b1-commit', 'packages/synod/src/protocols/raft/replication.ts')
   const member = mutant(
     'f1-zero',
-    'packages/synod/src/member/reads.ts',
+    'packages/synod/src/member/requests/reads.ts',
     'packages/synod/test/member/member.sim.test.ts',
   )
   const all = [quorum, lessor, store, raft, member]

@@ -34,10 +34,10 @@ export { table } from '../machine/collections/table.ts'
 export type { Frozen, ReadonlyTable, ReadonlyTables, Table, TableDeclaration } from '../machine/collections/table.ts'
 export type { TableRange, Tables, TableSchema } from '../machine/collections/table.ts'
 export type { Declarations, ReadContext } from '../machine/declared/handler-types.ts'
-export type { Machine } from '../machine/machine.ts'
-export { reply, type AnswerOf, type EffectOf, type Reply } from '../machine/reply.ts'
-export { StorageFailure } from '../machine/storage.ts'
-export type { ApplyContext, CommandContext } from '../machine/command-context.ts'
+export type { Machine } from '../machine/contract/machine.ts'
+export { reply, type AnswerOf, type EffectOf, type Reply } from '../machine/values/reply.ts'
+export { StorageFailure } from '../machine/contract/storage.ts'
+export type { ApplyContext, CommandContext } from '../machine/contract/command-context.ts'
 export type {
   DigestSource,
   StateDigest,
@@ -46,7 +46,7 @@ export type {
   StorageMachine,
   StorageOptions,
   StorageProgress,
-} from '../machine/storage.ts'
+} from '../machine/contract/storage.ts'
 export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
 export type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 export type { DirectoryBackupOptions } from '../replicate/backup/recover.ts'

@@ -4,13 +4,13 @@
  *
  * @module
  */
-export type { EngineEnvironment } from '../member/effects.ts'
+export type { EngineEnvironment } from '../member/base/effects.ts'
 export type { Contact } from '../member/membership/contact.ts'
 export type { ChangeAnswer, MembershipChanged } from '../member/membership/membership-changes.ts'
 export type { MemberDescription } from '../member/membership/self-description.ts'
-export { defaultMemberOptions, type ChangeLimits, type MemberOptions } from '../member/options.ts'
+export { defaultMemberOptions, type ChangeLimits, type MemberOptions } from '../member/base/options.ts'
 export type { ParticipantEnvironment, ParticipantObserver } from '../participant/index.ts'
-export type { Phase } from '../member/states.ts'
+export type { Phase } from '../member/base/states.ts'
 
 // `Member` is not deprecated. It comes from `legacy` because the exported class extends the current one with the field
 // and method names of earlier releases, so that existing programs keep working.

@@ -1,6 +1,6 @@
 import { Rejected, Unknown, type Caller } from '../core/index.ts'
 import type { Failure } from '../core/index.ts'
-import type { Outcome } from './outcome.ts'
+import type { Outcome } from './values/outcome.ts'
 
 // How the state machine responds to the callers of operations, and the errors that it gives them. After `Unknown`, the
 // command may or may not have been applied. After `Rejected`, it was not.

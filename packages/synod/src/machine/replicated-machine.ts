@@ -33,10 +33,10 @@ import type {
   StateMachine,
   StoredState,
 } from '../core/index.ts'
-import { databaseStorageOf } from './database-storage.ts'
-import { recordsOf } from './head-records.ts'
-import { Postponed } from './command-runner.ts'
-import { MachineState } from './machine-state.ts'
+import { databaseStorageOf } from './contract/database-storage.ts'
+import { recordsOf } from './snapshots/head-records.ts'
+import { Postponed } from './apply/command-runner.ts'
+import { MachineState } from './apply/machine-state.ts'
 import { readEntry } from './log/codec.ts'
 import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
@@ -51,14 +51,14 @@ import {
   unverifiedError,
   type MachineContext,
 } from './machine-context.ts'
-import { OpenBackups } from './open-backups.ts'
+import { OpenBackups } from './snapshots/open-backups.ts'
 import { Speculation, type SpeculationParts } from './runs/speculation.ts'
 import { isRecordingStorage } from './runs/write-recorder.ts'
-import { SavedState } from './saved-state.ts'
-import { deferringErrors } from './deferring-errors.ts'
-import { MachineSink, MachineSnapshot } from './snapshot.ts'
-import type { Entry, StateParts } from './state-parts.ts'
-import { StorageFailure, type StorageFiles, type StorageProgress } from './storage.ts'
+import { SavedState } from './snapshots/saved-state.ts'
+import { deferringErrors } from './values/deferring-errors.ts'
+import { MachineSink, MachineSnapshot } from './snapshots/snapshot.ts'
+import type { Entry, StateParts } from './apply/state-parts.ts'
+import { StorageFailure, type StorageFiles, type StorageProgress } from './contract/storage.ts'
 import { SystemState } from './system/system-state.ts'
 
 /** Checks the entries of a log that members may have forged. */

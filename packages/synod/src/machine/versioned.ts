@@ -4,11 +4,11 @@ import type { Declarations } from './declared/handler-types.ts'
 import type { MachineApi } from './declared/api-types.ts'
 import type { HandlersFor, InputSchemas, None } from './declared/handler-types.ts'
 import { declaredIn, type GivenDeclarations, type Handlers } from './declared/handlers.ts'
-import type { Machine } from './machine.ts'
-import type { AnswerOf, EffectOf, Reply } from './reply.ts'
+import type { Machine } from './contract/machine.ts'
+import type { AnswerOf, EffectOf, Reply } from './values/reply.ts'
 import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain/plain-machine.ts'
-import type { CommandContext } from './command-context.ts'
-import type { StorageMachine } from './storage.ts'
+import type { CommandContext } from './contract/command-context.ts'
+import type { StorageMachine } from './contract/storage.ts'
 
 /**
  * The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. `Piece`

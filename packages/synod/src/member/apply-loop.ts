@@ -1,14 +1,14 @@
 import { assert, generationOf, Incompatible } from '../core/index.ts'
 import type { ApplyControl, Blocker, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
-import type { Output } from './effects.ts'
+import type { Output } from './base/effects.ts'
 import type { Leadership } from './leadership/leadership.ts'
-import type { MemberCore } from './member-core.ts'
+import type { MemberCore } from './base/member-core.ts'
 import type { MembershipChanges } from './membership/membership-changes.ts'
-import type { Proposals } from './proposals.ts'
-import type { Reads } from './reads.ts'
-import type { Requests } from './requests.ts'
+import type { Proposals } from './requests/proposals.ts'
+import type { Reads } from './requests/reads.ts'
+import type { Requests } from './requests/requests.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
-import type { ApplyStage } from './states.ts'
+import type { ApplyStage } from './base/states.ts'
 
 type Core<Context> = Pick<
   MemberCore<Context>,

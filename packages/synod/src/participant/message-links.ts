@@ -10,7 +10,7 @@ import {
 } from '../core/index.ts'
 import type { Arrival } from './early-arrivals.ts'
 import { EarlySends } from './early-sends.ts'
-import type { Timers } from '../member/timers.ts'
+import type { Timers } from '../member/base/timers.ts'
 
 /** When this timer fires, the owner of the timers must call `MessageLinks.retryEarlySends`. */
 export const earlySendsTimer = 'links'

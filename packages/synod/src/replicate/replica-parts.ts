@@ -4,7 +4,7 @@ import type { Logger } from '../core/index.ts'
 import type { MachineCode, MachineContext, SystemLimits, VerifyBatch } from '../machine/index.ts'
 import type { MemberDescription } from '../member/index.ts'
 import type { Perform } from './leader/effects.ts'
-import type { MemberHost } from './member-host.ts'
+import type { MemberHost } from './base/member-host.ts'
 
 /**
  * Everything that a process or a simulation must supply to build a `Replica`. The inherited fields are those that any

@@ -1,8 +1,8 @@
 import type { Comparison } from './agreement/comparison.ts'
-import type { CatchUp } from './catch-up.ts'
-import type { LocalMember } from './local-member.ts'
-import type { Signals } from './signals.ts'
-import type { ReplicaState, StateName } from './states.ts'
+import type { CatchUp } from './base/catch-up.ts'
+import type { LocalMember } from './base/local-member.ts'
+import type { Signals } from './base/signals.ts'
+import type { ReplicaState, StateName } from './base/states.ts'
 import type { LevelRaiser } from './upgrade/level-raiser.ts'
 import type { VersionSwitch } from './upgrade/version-switch.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MemberState } from '../../src/member/states.ts'
+import { MemberState } from '../../src/member/base/states.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // A member's lifecycle and the stage of its apply loop change only along the transitions that `MemberState` lists.

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { DiskError } from '../../src/core/index.ts'
-import { epochOf } from '../../src/member/sequences.ts'
+import { epochOf } from '../../src/member/base/sequences.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member handles the disk writes and failures that no random run reaches. Method: provoke each one directly.

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
-import { epochOf } from '../../src/member/sequences.ts'
+import { epochOf } from '../../src/member/base/sequences.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // The numbers that identify a member's requests are never confused with those of another _run_, which is the life of

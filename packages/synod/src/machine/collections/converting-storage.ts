@@ -1,8 +1,8 @@
 import type { SnapshotSink, SnapshotSource } from '../../core/index.ts'
 import type { PlainStorage } from '../plain/plain-storage.ts'
 import type { RecordingStorage, WriteRecorder } from '../runs/write-recorder.ts'
-import type { CommandContext } from '../command-context.ts'
-import type { DigestSource, Storage } from '../storage.ts'
+import type { CommandContext } from '../contract/command-context.ts'
+import type { DigestSource, Storage } from '../contract/storage.ts'
 import type { TableStorage } from './table-storage.ts'
 
 /**

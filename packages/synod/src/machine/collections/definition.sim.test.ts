@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test } from 'vitest'
 import { oneTableMachine } from '../../../test/fixtures/replicate/table-storage.ts'
-import type { CommandContext } from '../command-context.ts'
+import type { CommandContext } from '../contract/command-context.ts'
 import { collections } from './collections.ts'
 import { table } from './table.ts'
 

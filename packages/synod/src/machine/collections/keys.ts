@@ -1,5 +1,5 @@
 import { Malformed } from '../../core/index.ts'
-import { decodeValue } from '../values.ts'
+import { decodeValue } from '../values/values.ts'
 
 /**
  * A table's key: a string, a finite number, or an array of those. Strings are ordered by UTF-16 code units, as with

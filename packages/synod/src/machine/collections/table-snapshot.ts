@@ -11,7 +11,7 @@
  * @module
  */
 import { encodeUtf8, joinBytes, type SnapshotSource } from '../../core/index.ts'
-import { chunkBytesMax } from '../pieces.ts'
+import { chunkBytesMax } from '../values/pieces.ts'
 import { compareKeys } from './keys.ts'
 import type { Page } from './pages.ts'
 import type { Tree } from './tree.ts'

@@ -1,6 +1,6 @@
 import { readSwitch } from '../../core/index.ts'
-import { freeze } from '../freeze.ts'
-import { decodeValue, encodeValue } from '../values.ts'
+import { freeze } from '../values/freeze.ts'
+import { decodeValue, encodeValue } from '../values/values.ts'
 import { IterationBudget } from './iteration-budget.ts'
 import { checkKey, compareKeys, hasPrefix, type TableKey } from './keys.ts'
 import { encodedValueOf, keyAt, rowEnd, rowOf, rowStart, type IsBefore } from './pages.ts'

@@ -1,7 +1,7 @@
 import { recognizeInAllCopies } from '../../core/index.ts'
 import type { Handlers } from '../declared/handlers.ts'
 import type { PlainMachine } from '../plain/plain-machine.ts'
-import type { Storage, StorageMachine, StorageOptions } from '../storage.ts'
+import type { Storage, StorageMachine, StorageOptions } from '../contract/storage.ts'
 import { ConvertingStorage } from './converting-storage.ts'
 import { TableStorage, type TablesDefinition } from './table-storage.ts'
 

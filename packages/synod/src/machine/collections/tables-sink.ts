@@ -1,6 +1,6 @@
 import { decodeUtf8, joinBytes, Malformed, type SnapshotSink } from '../../core/index.ts'
-import { explainDamage } from '../pieces.ts'
-import { hasFields, parseStored } from '../stored-json.ts'
+import { explainDamage } from '../values/pieces.ts'
+import { hasFields, parseStored } from '../values/stored-json.ts'
 import { compareKeys, parseKey, type TableKey } from './keys.ts'
 import { lineBreak, pageLengthMax, rowEnd, type Page } from './pages.ts'
 import { formatVersion, type TableSummary } from './table-snapshot.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { bytesOf, context, install, run } from '../../../test/fixtures/replicate/table-storage.ts'
 import { crc32 } from '../../core/index.ts'
-import type { Storage, StorageMachine } from '../storage.ts'
+import type { Storage, StorageMachine } from '../contract/storage.ts'
 import { collections, type CollectionsOptions } from './collections.ts'
 import { table, type Tables, type TableSchema } from './table.ts'
 

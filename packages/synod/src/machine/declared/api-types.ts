@@ -1,5 +1,5 @@
 import type { InputOf, None, TypesOf } from './handler-types.ts'
-import type { AnswerOf, EffectOf } from '../reply.ts'
+import type { AnswerOf, EffectOf } from '../values/reply.ts'
 
 // Derives the typed API that `replicate` and `connect` return from a machine's declared `commands` and `queries`. Each
 // of those functions is called a _handler_, and has the parameters (state, input, context). For example:

@@ -1,4 +1,4 @@
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../values/reply.ts'
 
 /**
  * Turns common mistakes in a state machine's `apply` into type errors. For example, if the state is `{ count: number }`

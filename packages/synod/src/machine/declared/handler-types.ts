@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { CommandContext } from '../command-context.ts'
+import type { CommandContext } from '../contract/command-context.ts'
 
 /** A validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. */
 export interface InputSchema<Input = unknown, Output = unknown> {

@@ -1,5 +1,5 @@
 import { encodeUtf8, type Checksum } from '../../core/index.ts'
-import type { DigestSource } from '../storage.ts'
+import type { DigestSource } from '../contract/storage.ts'
 import type { OwnDigest } from './digests.ts'
 
 // A _digest_ is a checksum of the state, which members compare. It covers the state's snapshot. Some machines can write

@@ -2,8 +2,8 @@ import type { Index } from '../../core/index.ts'
 import { advanceIfDue } from './digest-schedule.ts'
 import type { OwnDigest } from './digests.ts'
 import { extraSumsKeeperOf } from './extra-sums.ts'
-import type { MachineState } from '../machine-state.ts'
-import type { DigestSource } from '../storage.ts'
+import type { MachineState } from '../apply/machine-state.ts'
+import type { DigestSource } from '../contract/storage.ts'
 
 /** A digest of the state after this number of commands. */
 export type CountedDigest = OwnDigest & { readonly commands: number }

@@ -24,7 +24,7 @@
  * @module
  */
 import { Malformed, present, type Reader, type Writer } from '../../core/index.ts'
-import { isRichText } from '../values.ts'
+import { isRichText } from '../values/values.ts'
 import { noteText, parseNote } from './earlier-notes.ts'
 import { commandParts, partsOf, readClient, readDigest, readKey, readTime, writeDigest, writeParts } from './fields.ts'
 import type { CommandOperation, Operation } from './operations.ts'

@@ -20,12 +20,12 @@
  */
 import { Malformed, type Index } from '../../core/index.ts'
 import type { DigestSchedule } from '../digests/digest-schedule.ts'
-import type { Founding } from '../founding.ts'
-import type { WrittenSessions } from '../sessions.ts'
-import { StorageFailure } from '../storage.ts'
-import { hasFields, isNumber } from '../stored-json.ts'
+import type { Founding } from '../apply/founding.ts'
+import type { WrittenSessions } from '../apply/sessions.ts'
+import { StorageFailure } from '../contract/storage.ts'
+import { hasFields, isNumber } from '../values/stored-json.ts'
 import type { KeyRetention } from '../system/keys.ts'
-import { decodeValue, encodeValue, isEncodable } from '../values.ts'
+import { decodeValue, encodeValue, isEncodable } from '../values/values.ts'
 import { firstPlainLevel } from './earlier-encoding.ts'
 import { newestLevel, unknownLevelMessage } from './levels.ts'
 

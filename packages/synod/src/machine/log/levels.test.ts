@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { entryAt, entryOf, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { joinBytes, type Halt } from '../../core/index.ts'
-import { framed } from '../pieces.ts'
+import { framed } from '../values/pieces.ts'
 import type { ReplicatedMachine } from '../replicated-machine.ts'
 import { newestLevel } from './levels.ts'
 

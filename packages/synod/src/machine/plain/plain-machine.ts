@@ -1,9 +1,9 @@
 import { recognizeInAllCopies } from '../../core/index.ts'
 import type { Handlers } from '../declared/handlers.ts'
 import { standaloneRules } from '../log/levels.ts'
-import type { Machine } from '../machine.ts'
+import type { Machine } from '../contract/machine.ts'
 import { PlainStorage, type Definition } from './plain-storage.ts'
-import type { StorageMachine, StorageOptions } from '../storage.ts'
+import type { StorageMachine, StorageOptions } from '../contract/storage.ts'
 
 // The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. This file adapts it to
 // `StorageMachine`, the interface through which a member opens every kind of machine.

@@ -9,18 +9,18 @@
  * @module
  */
 import { present } from '../../core/index.ts'
-import type { CommandHost, CommandRunner } from '../command-runner.ts'
-import type { Deduplicator } from '../deduplicator.ts'
+import type { CommandHost, CommandRunner } from '../apply/command-runner.ts'
+import type { Deduplicator } from '../apply/deduplicator.ts'
 import { usualCommandRules } from '../log/levels.ts'
 import type { CallIdentity, CommandOperation, RunOperation, TimerSubject } from '../log/operations.ts'
-import type { Outcome } from '../outcome.ts'
-import type { Entry, StateParts } from '../state-parts.ts'
-import { StorageFailure } from '../storage.ts'
+import type { Outcome } from '../values/outcome.ts'
+import type { Entry, StateParts } from '../apply/state-parts.ts'
+import { StorageFailure } from '../contract/storage.ts'
 import { parseOutcome } from '../system/outcome-text.ts'
 import { sumOfTimer } from '../system/timer-tables.ts'
-import type { TimerRunner } from '../timer-runner.ts'
-import { randomOf } from '../transaction.ts'
-import { decodeValue } from '../values.ts'
+import type { TimerRunner } from '../apply/timer-runner.ts'
+import { randomOf } from '../apply/transaction.ts'
+import { decodeValue } from '../values/values.ts'
 import { rowSumChangeSince, type WriteRecorder } from './write-recorder.ts'
 
 const noRecorderMessage =

@@ -1,4 +1,4 @@
-import type { CommandContext } from '../command-context.ts'
+import type { CommandContext } from '../contract/command-context.ts'
 import type { Writes } from './writes.ts'
 
 /**

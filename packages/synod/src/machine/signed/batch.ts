@@ -13,10 +13,10 @@
  * @module
  */
 import { Malformed } from '../../core/index.ts'
-import { hasFields } from '../stored-json.ts'
+import { hasFields } from '../values/stored-json.ts'
 import { isCount } from '../system/client-record.ts'
 import type { ClientCall } from '../system/clients.ts'
-import { decodeValue } from '../values.ts'
+import { decodeValue } from '../values/values.ts'
 
 export const batchCallsMax = 128
 /** A client numbers its batches. The numbers of its newest and its oldest unfinished batch differ by less than this. */

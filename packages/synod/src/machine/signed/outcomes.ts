@@ -5,9 +5,9 @@
  * @module
  */
 import { Rejected, type RejectedDetail } from '../../core/index.ts'
-import type { Outcome, Thrown } from '../outcome.ts'
+import type { Outcome, Thrown } from '../values/outcome.ts'
 import { answerText, outcomeText } from '../system/outcome-text.ts'
-import { rejectionOf } from '../thrown.ts'
+import { rejectionOf } from '../values/thrown.ts'
 
 /** Stands for an outcome that the member does not know, or cannot send. */
 export const missingOutcome: string = outcomeText({ type: 'forgotten' })

@@ -1,5 +1,5 @@
 import { assert } from '../../core/index.ts'
-import type { Outcome } from '../outcome.ts'
+import type { Outcome } from '../values/outcome.ts'
 import type { ClientCall } from '../system/clients.ts'
 import type { SystemState } from '../system/system-state.ts'
 import { pemOf, type BatchHead, type CommandBatch } from './batch.ts'

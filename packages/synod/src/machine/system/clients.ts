@@ -22,7 +22,7 @@
  *
  * @module
  */
-import type { Outcome } from '../outcome.ts'
+import type { Outcome } from '../values/outcome.ts'
 import { isCount, newRecord, parseCount, parseRecord, textOf, type ClientRecord } from './client-record.ts'
 import type { SystemLimits } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'

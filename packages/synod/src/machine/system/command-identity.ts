@@ -1,6 +1,6 @@
 import { encodeUtf8, sha256 } from '../../core/index.ts'
 import { canonicalText } from '../plain/plain-value.ts'
-import { isRichText } from '../values.ts'
+import { isRichText } from '../values/values.ts'
 import { hashOf } from './pages.ts'
 
 // A caller may give a command an idempotency key, so that a retry is not applied twice. To notice if the key is reused

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { TextMachine } from '../../../test/fixtures/replicate/text-machine.ts'
-import { HeadRecords } from '../head-records.ts'
+import { HeadRecords } from '../snapshots/head-records.ts'
 
 // An _effect_ is an action outside the cluster that a command requests, and each has a numeric ID. A restore from a
 // backup loses the newest effects, whose IDs must not be used again. So each restore begins a new _lineage_, and the

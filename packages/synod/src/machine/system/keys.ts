@@ -9,7 +9,7 @@
  * @module
  */
 import type { Rules } from '../log/levels.ts'
-import type { Outcome } from '../outcome.ts'
+import type { Outcome } from '../values/outcome.ts'
 import { identityOf, matchesIdentity } from './command-identity.ts'
 import { clockMax } from './limits.ts'
 import { outcomeText, parseOutcome, type Attempt } from './outcome-text.ts'

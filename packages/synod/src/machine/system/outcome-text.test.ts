@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Outcome } from '../outcome.ts'
+import type { Outcome } from '../values/outcome.ts'
 import { outcomeText, parseOutcome } from './outcome-text.ts'
 
 // A command's outcome is stored after the command was applied. Storing must therefore not throw, whatever the user's

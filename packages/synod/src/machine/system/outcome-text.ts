@@ -11,9 +11,9 @@
  * @module
  */
 import { isShortPlain } from '../plain/plain-value.ts'
-import type { Outcome } from '../outcome.ts'
-import { writtenAnswerMax } from '../sessions.ts'
-import { decodeValue, encodeValue, isShortValue } from '../values.ts'
+import type { Outcome } from '../values/outcome.ts'
+import { writtenAnswerMax } from '../apply/sessions.ts'
+import { decodeValue, encodeValue, isShortValue } from '../values/values.ts'
 
 /**
  * The two ways to finish a call. The tables that store these texts, one for idempotency keys and one for clients, look

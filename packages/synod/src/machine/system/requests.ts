@@ -2,7 +2,7 @@
 import { isInstance } from '../../core/index.ts'
 import type { Rules } from '../log/levels.ts'
 import type { Requested } from '../log/operations.ts'
-import { checkValue, encodeValue } from '../values.ts'
+import { checkValue, encodeValue } from '../values/values.ts'
 import { clockMax, isName } from './limits.ts'
 import type { SystemState } from './system-state.ts'
 import type { TimedRow } from './row-text.ts'

@@ -1,6 +1,6 @@
 import type { TimerOperation } from '../log/operations.ts'
-import type { Thrown } from '../outcome.ts'
-import { decodeValue, isRichText } from '../values.ts'
+import type { Thrown } from '../values/outcome.ts'
+import { decodeValue, isRichText } from '../values/values.ts'
 import type { SystemLimits } from './limits.ts'
 import { hashOf } from './pages.ts'
 import type { TimedRow } from './row-text.ts'

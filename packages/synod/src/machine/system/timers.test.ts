@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { emptyTimer, machineWithLimits, TextMachine } from '../../../test/fixtures/replicate/text-machine.ts'
-import { encodeValue } from '../values.ts'
+import { encodeValue } from '../values/values.ts'
 
 // A timer is a command that is scheduled for later. It is _pending_ until it fires, _failed_ if its command has thrown,
 // and _waiting_ while some member's code lacks its command. These tests follow timers through those states.

@@ -1,7 +1,7 @@
 import { membersOf, type Codec, type DiskError, type Index, type NodeId } from '../../core/index.ts'
 import { Journal } from '../../journal/index.ts'
 import type { Leadership } from '../leadership/leadership.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { Directory } from './directory.ts'
 import type { DiskSpace } from './disk-space.ts'
 import type { SyncWatch } from './sync-watch.ts'

@@ -1,6 +1,6 @@
 import { Unknown, type Milliseconds } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
-import type { RequestTracker } from '../requests.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import type { RequestTracker } from '../requests/requests.ts'
 import type { DiskSpace } from './disk-space.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'effects'>

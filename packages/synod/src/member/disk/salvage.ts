@@ -25,9 +25,9 @@ import {
   type SnapshotSink,
 } from '../../core/index.ts'
 import { Journal, UnknownFormat, type Scan } from '../../journal/index.ts'
-import { Effects } from '../effects.ts'
+import { Effects } from '../base/effects.ts'
 import { loadFiles } from '../snapshots/load-snapshot.ts'
-import type { MemberParts } from '../member-parts.ts'
+import type { MemberParts } from '../base/member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { Directory } from './directory.ts'
 import { lostRecords, restoreItem } from './opening.ts'

@@ -1,6 +1,6 @@
 import type { Clock, Milliseconds, RunSteps } from '../../core/index.ts'
-import { sliceMs } from '../apply-time.ts'
-import type { Timers } from '../timers.ts'
+import { sliceMs } from '../base/apply-time.ts'
+import type { Timers } from '../base/timers.ts'
 
 /**
  * Runs long startup work, such as reading the journal, in short time slices. The member may share its event loop with

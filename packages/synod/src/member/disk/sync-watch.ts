@@ -1,5 +1,5 @@
 import type { Milliseconds } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { syncTimeMax } from './sync-times.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTimes'>

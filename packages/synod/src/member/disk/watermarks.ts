@@ -1,9 +1,9 @@
 import { noWatermark } from '../../core/index.ts'
 import type { Command, DiskError, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
-import { acceptsRecovery } from '../named-restore.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import { acceptsRecovery } from '../repair/named-restore.ts'
 import { believes } from '../membership/witnesses.ts'
-import { epochOf } from '../sequences.ts'
+import { epochOf } from '../base/sequences.ts'
 import { Directory } from './directory.ts'
 import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
 

@@ -1,5 +1,5 @@
 import { membersOf, type Index, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { Candidates } from './candidates.ts'
 import { conditions, isHealthy, spareVoters } from './condition.ts'
 import type { ClusterHealth, Condition, MemberHealth, ReportedCondition } from './condition.ts'

@@ -1,6 +1,6 @@
 import type { Index } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
-import type { Reads } from '../reads.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import type { Reads } from '../requests/reads.ts'
 import { checksMax, type ReportedCondition } from './condition.ts'
 
 type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTimes'>

@@ -1,5 +1,5 @@
 import type { Clock, Index, Milliseconds, NodeId } from '../../core/index.ts'
-import type { PeerLinks } from '../peer-links.ts'
+import type { PeerLinks } from '../base/peer-links.ts'
 import { checksMax, type Condition } from './condition.ts'
 import type { HealthReport } from './report.ts'
 

@@ -5,7 +5,7 @@ import {
   type Milliseconds,
   type NodeId,
 } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { readContact } from '../membership/contact.ts'
 import { conditions, isHealthy } from './condition.ts'
 import type { Health } from './health.ts'

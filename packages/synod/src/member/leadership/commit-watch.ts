@@ -1,5 +1,5 @@
 import type { Milliseconds } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'status' | 'links'>
 

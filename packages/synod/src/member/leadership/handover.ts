@@ -1,7 +1,7 @@
 import { transferSyncs, type Index, type Milliseconds, type NodeId, type Term } from '../../core/index.ts'
 import { conditions, isHealthy } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers' | 'syncTimes'>
 type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'longestRoundTrip' | 'candidates' | 'peers'>

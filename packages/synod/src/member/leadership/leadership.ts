@@ -1,7 +1,7 @@
 import type { Index, Milliseconds, NodeId, Term } from '../../core/index.ts'
 import type { Health } from '../health/health.ts'
 import type { Candidacy } from '../health/report.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { CommitWatch } from './commit-watch.ts'
 import { handicaps, type Handicap, type HandicapName } from './handicaps.ts'
 import { Handover } from './handover.ts'

@@ -2,7 +2,7 @@ import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
 import { expectedSyncTime } from '../disk/sync-times.ts'
 import { conditions } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
 

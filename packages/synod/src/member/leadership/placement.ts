@@ -2,7 +2,7 @@ import { isJoint, type Index, type Milliseconds, type NodeId } from '../../core/
 import type { Handover } from './handover.ts'
 import { isHealthy } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { readContact } from '../membership/contact.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>

@@ -1,7 +1,7 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import { conditions, isHealthy } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status'>
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { Consents } from './consents.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 

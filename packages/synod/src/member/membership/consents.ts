@@ -1,6 +1,6 @@
 import { isJoint, Rejected, Unknown } from '../../core/index.ts'
 import type { EngineStatus, Failure, Index, Membership, MembershipChange, Milliseconds } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { writeConsent } from './consent.ts'
 import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } from './membership-changes.ts'
 

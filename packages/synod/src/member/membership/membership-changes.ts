@@ -18,9 +18,9 @@ import { validateChanges } from './change-validation.ts'
 import type { ChangeRefusal } from './membership-changes-codec.ts'
 import type { Health } from '../health/health.ts'
 import { QuorumCheck } from '../health/quorum-check.ts'
-import type { MemberCore } from '../member-core.ts'
-import type { ChangeLimits } from '../options.ts'
-import type { PeerMessage } from '../peer-messages.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import type { ChangeLimits } from '../base/options.ts'
+import type { PeerMessage } from '../base/peer-messages.ts'
 
 type Core = Pick<
   MemberCore,

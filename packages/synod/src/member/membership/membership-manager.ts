@@ -1,7 +1,7 @@
 import { membersOf, type MembershipChange, type NodeId, type Refusal } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { AutomaticPromotion } from './automatic-promotion.ts'
 import { Consents } from './consents.ts'
 import { KnownDisks } from './known-disks.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { simpleMembership, type Membership, type NodeId } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import type { KnownDisks } from './known-disks.ts'
 import { PeerSet } from './peer-set.ts'
 

@@ -1,5 +1,5 @@
 import { assert, membersOf, type Hello, type Membership, type Milliseconds, type NodeId } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { diskIn } from './contact.ts'
 import type { KnownDisks } from './known-disks.ts'
 

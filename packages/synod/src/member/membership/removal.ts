@@ -1,6 +1,6 @@
 import type { Halt, Milliseconds } from '../../core/index.ts'
 import type { Directory } from '../disk/directory.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'timers' | 'diskFailed' | 'halt'>
 

@@ -6,7 +6,7 @@ import {
   type MembershipChange,
   type NodeId,
 } from '../../core/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { addressProblem } from './change-validation.ts'
 import { mergeContact, withRestore, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'

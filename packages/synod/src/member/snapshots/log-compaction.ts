@@ -8,7 +8,7 @@ import {
   type SnapshotId,
 } from '../../core/index.ts'
 import type { Journal } from '../../journal/index.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { snapshotName } from './snapshot-files.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
 import type { SnapshotTaker } from './snapshot-taker.ts'

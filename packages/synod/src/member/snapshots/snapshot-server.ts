@@ -1,6 +1,6 @@
 import { DiskError, Malformed, type NodeId } from '../../core/index.ts'
 import { readContact } from '../membership/contact.ts'
-import type { PeerMessage } from '../peer-messages.ts'
+import type { PeerMessage } from '../base/peer-messages.ts'
 import { readSnapshot } from './snapshot-file.ts'
 import { snapshotName, type Position } from './snapshot-files.ts'
 import type { SnapshotHost, SnapshotStore } from './snapshot-store.ts'

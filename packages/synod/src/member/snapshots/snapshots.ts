@@ -7,7 +7,7 @@ import {
   type SnapshotId,
 } from '../../core/index.ts'
 import type { Leadership } from '../leadership/leadership.ts'
-import type { MemberCore } from '../member-core.ts'
+import type { MemberCore } from '../base/member-core.ts'
 import { LogCompaction, type CompactedJournal } from './log-compaction.ts'
 import { SnapshotFetcher } from './snapshot-fetcher.ts'
 import { SnapshotServer } from './snapshot-server.ts'

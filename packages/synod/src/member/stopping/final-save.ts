@@ -1,8 +1,8 @@
 import type { Index, Milliseconds, NodeId } from '../../core/index.ts'
 import type { ApplyLoop } from '../apply-loop.ts'
 import type { Health } from '../health/health.ts'
-import type { MemberCore } from '../member-core.ts'
-import type { Reads } from '../reads.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import type { Reads } from '../requests/reads.ts'
 import type { Snapshots } from '../snapshots/snapshots.ts'
 
 export type FinalSaveCore = Pick<

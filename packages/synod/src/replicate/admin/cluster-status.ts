@@ -1,6 +1,6 @@
 import type { EngineName } from '../../assembly/names/index.ts'
 import { readContact, type Condition } from '../../member/index.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 import { upgradeStageOf, type UpgradeStage } from '../upgrade/level-support.ts'
 

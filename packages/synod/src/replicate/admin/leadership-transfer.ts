@@ -5,8 +5,8 @@
  */
 import { Rejected, Unknown, type Failure, type NodeId } from '../../core/index.ts'
 import { conditions, isHealthy } from '../../member/index.ts'
-import type { MachineMember } from '../local-member.ts'
-import { nameIn } from '../names.ts'
+import type { MachineMember } from '../base/local-member.ts'
+import { nameIn } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 
 /** How many election timeouts a transfer may take. The engine gives up after one, and an election may follow. */

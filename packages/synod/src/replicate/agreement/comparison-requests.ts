@@ -1,8 +1,8 @@
 import { extraSumsKeeperOf, type ReplicatedMachine } from '../../machine/index.ts'
-import type { Alarm } from '../alarm.ts'
-import type { CatchUp } from '../catch-up.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { ReplicaState } from '../states.ts'
+import type { Alarm } from '../base/alarm.ts'
+import type { CatchUp } from '../base/catch-up.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { ReplicaState } from '../base/states.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 

@@ -1,6 +1,6 @@
 import type { Index } from '../../core/index.ts'
 import type { ReplicatedMachine, WayOfExecution } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { peersRespondToCompare } from './comparison-requests.ts'
 import type { Hints } from './hints.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'

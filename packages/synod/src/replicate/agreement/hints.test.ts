@@ -3,8 +3,8 @@ import { standaloneMachine } from '../../../test/fixtures/replicate/standalone-m
 import { simpleMembership } from '../../core/index.ts'
 import { collections, table, type AnyMachine } from '../../machine/index.ts'
 import { versioned } from '../../machine/versioned.ts'
-import type { LocalMember } from '../local-member.ts'
-import { Signals } from '../signals.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { Signals } from '../base/signals.ts'
 import { Hints } from './hints.ts'
 
 // A member whose state differs from its peers' has _diverged_, and its error message suggests remedies. One is the

@@ -1,8 +1,8 @@
 import { membersOf } from '../../core/index.ts'
 import { handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
-import { nameIn } from '../names.ts'
-import type { Signals } from '../signals.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { nameIn } from '../base/names.ts'
+import type { Signals } from '../base/signals.ts'
 import { codeSumOf, libraryOf, runtimeOf } from '../upgrade/libraries.ts'
 import { newestVersionOf } from '../upgrade/versions.ts'
 

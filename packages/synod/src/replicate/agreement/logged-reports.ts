@@ -6,8 +6,8 @@ import {
   type Digest,
   type MachineState,
 } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
 import { membersWithout } from '../upgrade/features.ts'
 import type { Report } from './tally.ts'
 

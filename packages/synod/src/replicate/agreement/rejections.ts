@@ -1,8 +1,8 @@
 import { isError } from '../../core/index.ts'
 import type { Thrown } from '../../machine/index.ts'
-import { retryMs, type Alarm } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
+import { retryMs, type Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
 import { membersWithout } from '../upgrade/features.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 

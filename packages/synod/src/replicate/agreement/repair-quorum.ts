@@ -4,7 +4,7 @@ import { addressIn } from '../../member/index.ts'
 import type { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { askForIntroduction } from '../../runtime/index.ts'
 import type { StoppedMember } from '../backup/stopped-member.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 
 // `repairFromPeers` has a stopped member get its state from the other members again. This is the check that it makes
 // before it changes anything in the member's directory. `nameIn` extracts a member's name from its ID.

@@ -1,9 +1,9 @@
 import { isError, messageOf, type Halt, type Index } from '../../core/index.ts'
 import { StorageFailure, type CountedDigest, type ReplicatedMachine } from '../../machine/index.ts'
-import type { Alarm } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
-import { Signal, type Signals } from '../signals.ts'
-import type { ReplicaState } from '../states.ts'
+import type { Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { Signal, type Signals } from '../base/signals.ts'
+import type { ReplicaState } from '../base/states.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { OwnReport } from './tally.ts'
 

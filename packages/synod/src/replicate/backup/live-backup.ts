@@ -9,7 +9,7 @@
  * @module
  */
 import { isError, Rejected, type SnapshotSource } from '../../core/index.ts'
-import { abortable } from '../abort.ts'
+import { abortable } from '../base/abort.ts'
 import type { Replica } from '../replica.ts'
 
 /**

@@ -11,7 +11,7 @@ import { nativeChecksum, nativeDigest, ReadOnlyDisk, type NodeDisk } from '../..
 import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { withInputs } from '../ambient/command-scope.ts'
 import { wrapPlatform } from '../ambient/platform-wrappers.ts'
-import { ByzantineFilter } from '../byzantine-filter.ts'
+import { ByzantineFilter } from '../byzantine/filter.ts'
 import { batchVerifier } from '../clients/vouched/statements.ts'
 import { loadKeptState } from '../agreement/kept-state.ts'
 import { silent } from '../options.ts'

@@ -1,6 +1,6 @@
 import { resolve, sep } from 'node:path'
 import { OneAtATime, withResolvers } from '../../runtime/index.ts'
-import { abortable } from '../abort.ts'
+import { abortable } from '../base/abort.ts'
 import { writeBackup } from './backup-file.ts'
 
 /** One queue serves all members of a process, because their file operations share one thread pool (libuv's). */

@@ -1,7 +1,7 @@
 import { isInstance, Rejected } from '../../core/index.ts'
 import type { CallTypes, Handler, Handlers, MachineApi, ReadContext } from '../../machine/index.ts'
 import { declaredHandler, encodeValue, isEncodable, nouns } from '../../machine/index.ts'
-import { unlessAborted } from '../abort.ts'
+import { unlessAborted } from '../base/abort.ts'
 import type { ExecutionChoice } from '../execution/choice.ts'
 import { checkCall, commandRules, queryRules, type CommandOptions, type ReadOptions } from './call-options.ts'
 import type { ProposalOptions } from './proposer.ts'

@@ -1,6 +1,6 @@
 import { Rejected, type Membership } from '../../core/index.ts'
 import { isRichText, usualCommandRules, type CommandRules } from '../../machine/index.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 import { membersWithout } from '../upgrade/features.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { perMembership } from '../upgrade/per-membership.ts'

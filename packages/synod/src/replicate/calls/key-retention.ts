@@ -1,11 +1,11 @@
 import { isError, type Membership } from '../../core/index.ts'
 import type { MachineState } from '../../machine/index.ts'
-import type { Alarm } from '../alarm.ts'
-import type { ClusterClock } from '../cluster-clock.ts'
+import type { Alarm } from '../base/alarm.ts'
+import type { ClusterClock } from '../base/cluster-clock.ts'
 import { longestRetention } from '../leader/published.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
-import type { ReplicaState } from '../states.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
+import type { ReplicaState } from '../base/states.ts'
 
 interface KeyRetentionParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'electionTimeout' | 'alarm' | 'read' | 'submit'>

@@ -1,6 +1,6 @@
 import type { Caller, Failure } from '../../core/index.ts'
 import type { ClientCall } from '../../machine/index.ts'
-import { abortedBefore, abortedMeanwhile } from '../abort.ts'
+import { abortedBefore, abortedMeanwhile } from '../base/abort.ts'
 import type { CallStats } from '../monitoring/call-stats.ts'
 
 /** The member's own calls that have a signal count as one connection. This object stands for it. */

@@ -8,7 +8,7 @@ import {
   stopping,
 } from '../../../test/fixtures/replicate/scripted-proposer.ts'
 import { Rejected, Unknown } from '../../core/index.ts'
-import type { Applied } from '../local-member.ts'
+import type { Applied } from '../base/local-member.ts'
 
 // The proposer opens a _session_, and numbers its commands within it, so that the members recognize a retry. These
 // tests check what it retries, with which number, and whether the caller sees `Rejected` (certainly not applied) or

@@ -1,8 +1,8 @@
 import { isError, Rejected, type Failure } from '../../core/index.ts'
 import type { MachineState } from '../../machine/index.ts'
-import { asRejected, type LocalMember, type MachineMember } from '../local-member.ts'
+import { asRejected, type LocalMember, type MachineMember } from '../base/local-member.ts'
 import { CallStats } from '../monitoring/call-stats.ts'
-import type { ReplicaState } from '../states.ts'
+import type { ReplicaState } from '../base/states.ts'
 import type { Transitions } from '../transitions.ts'
 
 interface ReadsParts {

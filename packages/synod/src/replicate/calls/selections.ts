@@ -1,6 +1,6 @@
 import { isInstance, type Logger } from '../../core/index.ts'
 import { handlersOf, isThenable, plainKind, type MachineCode } from '../../machine/index.ts'
-import { unlessAborted } from '../abort.ts'
+import { unlessAborted } from '../base/abort.ts'
 
 /**
  * A read that takes this long causes a warning. It is the default election timeout, after which a leader may be

@@ -5,7 +5,7 @@
  */
 import { isError, isPlainObject, Malformed, Rejected, Unknown } from '../../core/index.ts'
 import type { Failure, RejectedDetail } from '../../core/index.ts'
-import { isEncodable } from '../../machine/values.ts'
+import { isEncodable } from '../../machine/values/values.ts'
 import { isRecord, readValue, writeValue } from './messages.ts'
 
 export function isFailure(error: unknown): error is Failure {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { decodeValue, encodeValue } from '../../machine/values.ts'
+import { decodeValue, encodeValue } from '../../machine/values/values.ts'
 
 export const protocolVersion = 1
 

@@ -1,5 +1,5 @@
 import { Malformed } from '../../core/index.ts'
-import { decodeValue } from '../../machine/values.ts'
+import { decodeValue } from '../../machine/values/values.ts'
 import {
   isRecord,
   sequenceWindow,

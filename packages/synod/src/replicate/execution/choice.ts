@@ -2,7 +2,7 @@ import { membersOf, type Logger, type Membership } from '../../core/index.ts'
 import type { Handlers, MachineState, WayOfExecution } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
 import { leaderExecutionFeature } from '../leader/published.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 import type { Execution } from './execution.ts'
 

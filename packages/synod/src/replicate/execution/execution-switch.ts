@@ -1,9 +1,9 @@
 import { isError, type Logger } from '../../core/index.ts'
 import type { MachineState, WayOfExecution } from '../../machine/index.ts'
-import { retryMs, type Alarm } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
-import type { ReplicaState } from '../states.ts'
+import { retryMs, type Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
+import type { ReplicaState } from '../base/states.ts'
 import type { ExecutionChoice } from './choice.ts'
 
 interface ExecutionSwitchParts {

@@ -1,7 +1,7 @@
 import { isError } from '../../core/index.ts'
 import type { CommandOperation, MachineState, Operation } from '../../machine/index.ts'
-import type { ClusterClock } from '../cluster-clock.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { ClusterClock } from '../base/cluster-clock.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import type { Execution, SentCommand } from './execution.ts'
 

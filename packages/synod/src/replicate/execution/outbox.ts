@@ -1,8 +1,8 @@
 import { present, Writer, type Failure, type NodeId, type Term } from '../../core/index.ts'
 import type { Handlers, MachineState } from '../../machine/index.ts'
-import { retryMs } from '../alarm.ts'
+import { retryMs } from '../base/alarm.ts'
 import { largeCommandBytes } from '../calls/command-size.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { lostLeadersMax } from './abandonment.ts'
 import { ownUseOf } from './code-check.ts'
 import {

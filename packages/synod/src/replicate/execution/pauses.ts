@@ -1,6 +1,6 @@
 import { voteResult, Writer, type NodeId, type Term } from '../../core/index.ts'
-import type { LocalMember } from '../local-member.ts'
-import { Signal } from '../signals.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { Signal } from '../base/signals.ts'
 import { writePause, writePauseAccepted, type Pause, type PauseAccepted } from './messages.ts'
 
 interface PausesParts {

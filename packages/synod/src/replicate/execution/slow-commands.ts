@@ -1,6 +1,6 @@
 import type { Logger } from '../../core/index.ts'
 import { commandNameIn, type MachineState } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import type { Job, JobOperation } from './job.ts'
 import type { Pauses } from './pauses.ts'
 

@@ -1,5 +1,5 @@
-import { retryMs } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
+import { retryMs } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
 
 interface PerformCallsParts {
   readonly member: Pick<LocalMember, 'now'>

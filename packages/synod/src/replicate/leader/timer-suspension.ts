@@ -1,5 +1,5 @@
 import { handlersOf, type MachineCode, type MachineState, type Operation } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { membersWithOtherCommands } from './published.ts'
 
 interface SuspensionParts {

@@ -7,7 +7,7 @@
 import type { Histogram } from '../../core/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
 import { isHealthy, type ClusterHealth } from '../../member/index.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 import type { Replica } from '../replica.ts'
 import { exposition, type Metric } from './prometheus.ts'
 

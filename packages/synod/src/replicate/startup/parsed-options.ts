@@ -6,10 +6,10 @@ import { certificatesIn } from '../../runtime/member-tls.ts'
 import { OwnCredentials } from '../../runtime/tls/own-credentials.ts'
 import { peerTls } from '../../runtime/tls/peer-tls.ts'
 import { checkClients } from '../clients/options.ts'
-import { checkOptions } from '../check-options.ts'
-import { checkDataPath } from '../data-path.ts'
+import { checkOptions } from './check-options.ts'
+import { checkDataPath } from './data-path.ts'
 import { silent, type ReplicateOptions } from '../options.ts'
-import { readKeys } from '../signing.ts'
+import { readKeys } from './signing.ts'
 
 // The first step of `replicate`: turning the user's options into addresses, keys and certificates.
 

@@ -1,7 +1,7 @@
 import type { MachineState } from '../../machine/index.ts'
-import type { LocalMember, MachineMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
-import type { ReplicaState } from '../states.ts'
+import type { LocalMember, MachineMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
+import type { ReplicaState } from '../base/states.ts'
 import { Feed } from './feed.ts'
 
 interface ChangesParts {

@@ -1,7 +1,7 @@
 import type { Index } from '../../core/index.ts'
 import { isHealthy } from '../../member/index.ts'
-import type { MachineMember } from '../local-member.ts'
-import type { ReplicaState } from '../states.ts'
+import type { MachineMember } from '../base/local-member.ts'
+import type { ReplicaState } from '../base/states.ts'
 import type { Transitions } from '../transitions.ts'
 import type { ReplicatedEvent } from './event-types.ts'
 

@@ -1,5 +1,5 @@
-import { Alarm } from '../alarm.ts'
-import type { MemberHost } from '../member-host.ts'
+import { Alarm } from '../base/alarm.ts'
+import type { MemberHost } from '../base/member-host.ts'
 
 /** Lets a member's subscriptions wait for a condition. Every wait also ends with its signal, and with `end`. */
 export class SubscriberWaits {

@@ -1,8 +1,8 @@
 import type { MachineCode } from '../../machine/index.ts'
 import type { MemberDescription } from '../../member/index.ts'
-import type { Alarm } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
-import type { Signals } from '../signals.ts'
+import type { Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import type { Signals } from '../base/signals.ts'
 import { featuresOf } from './features.ts'
 import { commonLevelOf } from './level-support.ts'
 

@@ -10,7 +10,7 @@
  */
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { readContact } from '../../member/index.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 import { perMembership } from './per-membership.ts'
 import { hasStarted } from './versions.ts'
 

@@ -1,6 +1,6 @@
 import { membersOf, type NodeId } from '../../core/index.ts'
 import { newestLevel } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { isHolding, levelSupport } from './level-support.ts'
 
 type ObservingMember = Pick<LocalMember, 'self' | 'status' | 'greetedAsEarliest'>

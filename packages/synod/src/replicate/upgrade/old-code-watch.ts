@@ -1,9 +1,9 @@
 import { isError, type NodeId } from '../../core/index.ts'
 import type { MachineCode, MachineState } from '../../machine/index.ts'
-import { retryMs, type Alarm } from '../alarm.ts'
-import type { LocalMember } from '../local-member.ts'
-import { nameIn } from '../names.ts'
-import type { Signals } from '../signals.ts'
+import { retryMs, type Alarm } from '../base/alarm.ts'
+import type { LocalMember } from '../base/local-member.ts'
+import { nameIn } from '../base/names.ts'
+import type { Signals } from '../base/signals.ts'
 import { supportersOf } from './versions.ts'
 
 interface OldCodeWatchParts {

@@ -1,6 +1,6 @@
 import type { Logger, NodeId } from '../../core/index.ts'
 import { databaseStorageOf, handlersOf, type MachineCode, type MachineState } from '../../machine/index.ts'
-import type { LocalMember } from '../local-member.ts'
+import type { LocalMember } from '../base/local-member.ts'
 import { hasDialects } from './libraries.ts'
 import { isMajorityKind, maySwitch, migrationConflict, outdatedLearners } from './versions.ts'
 

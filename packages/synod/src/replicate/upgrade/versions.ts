@@ -14,7 +14,7 @@
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { reservedVersion, type MachineCode } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
-import { nameIn } from '../names.ts'
+import { nameIn } from '../base/names.ts'
 
 const versionsPrefix = 'versions:'
 /**

@@ -1,7 +1,7 @@
 import type { EngineStatus, Index, Membership, Milliseconds, NodeId } from '../../../core/index.ts'
 import type * as current from '../../../member/index.ts'
 import type { SyncWatch } from '../../../member/disk/sync-watch.ts'
-import type { ApplyTime } from '../../../member/apply-time.ts'
+import type { ApplyTime } from '../../../member/base/apply-time.ts'
 import { addAliases } from './member-aliases.ts'
 import { trustPolicyOf } from './trust-policy.ts'
 

@@ -3,9 +3,9 @@
 // `trust`. This file rebuilds the field from the fault model, so that programs that read it keep working.
 
 import { isByzantineEngine, type Index, type NodeId, type SnapshotId } from '../../../core/index.ts'
-import type { MemberCore } from '../../../member/member-core.ts'
+import type { MemberCore } from '../../../member/base/member-core.ts'
 import { believes } from '../../../member/membership/witnesses.ts'
-import { messageTypes, type PeerMessage } from '../../../member/peer-messages.ts'
+import { messageTypes, type PeerMessage } from '../../../member/base/peer-messages.ts'
 import { StateDigest } from '../../../member/snapshots/state-digest.ts'
 import type { Distrust } from './engine.ts'
 

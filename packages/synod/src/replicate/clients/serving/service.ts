@@ -2,7 +2,7 @@ import { generationOf, membersOf, Rejected, type Caller, type Membership } from 
 import { NotPlain } from '../../../machine/plain/plain-value.ts'
 import { readContact } from '../../../member/index.ts'
 import type { Admit, Calls, QueryStep } from '../../calls/calls.ts'
-import { nameIn } from '../../names.ts'
+import { nameIn } from '../../base/names.ts'
 import type { ProposalOptions } from '../../calls/proposer.ts'
 import type { Replica } from '../../replica.ts'
 import type { CommandRequest, MemberStatus, VouchRequest } from '../messages.ts'

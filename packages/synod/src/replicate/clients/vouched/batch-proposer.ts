@@ -1,6 +1,6 @@
 import { isError, type Failure } from '../../../core/index.ts'
-import { batchesPerEntryMax } from '../../byzantine-filter.ts'
-import { retryMs, type Alarm } from '../../alarm.ts'
+import { batchesPerEntryMax } from '../../byzantine/filter.ts'
+import { retryMs, type Alarm } from '../../base/alarm.ts'
 import { Queue } from '../../calls/queue.ts'
 import type { Replica } from '../../replica.ts'
 

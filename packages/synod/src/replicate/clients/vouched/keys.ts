@@ -1,7 +1,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { anObject, aString, byzantineFaults, checkOptions, type Rules } from '../../../core/index.ts'
 import { Ed25519Signatures } from '../../../runtime/signatures.ts'
-import { readPrivateKey, readPublicKeys } from '../../key-texts.ts'
+import { readPrivateKey, readPublicKeys } from '../../base/key-texts.ts'
 import { keyTextOf } from './statements.ts'
 import type { Voters } from './tally.ts'
 

@@ -3,7 +3,7 @@ import { admit, answerText, asThrowable, decodeValue, handlersOf, missingOutcome
 import { outcomesLengthMax, outcomeText, readQueryBatch, thrownOf } from '../../../machine/index.ts'
 import { readContact, signerIn } from '../../../member/index.ts'
 import { callQuery } from '../../calls/run-query.ts'
-import { nameIn } from '../../names.ts'
+import { nameIn } from '../../base/names.ts'
 import type { Replica } from '../../replica.ts'
 import { overviewQuery, type Overview, type Voter } from './overview.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { batchOf, ignore, AdderLog } from '../../../../test/fixtures/replicate/signed-batch-log.ts'
-import type { Guard } from '../../../machine/guard.ts'
+import type { Guard } from '../../../machine/contract/guard.ts'
 
 // Under PBFT, a client signs its commands in batches. These tests check what happens to a batch when the member pauses
 // or stops at one of its commands.

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { batchOf, AdderLog } from '../../../../test/fixtures/replicate/signed-batch-log.ts'
 import { Malformed, present } from '../../../core/index.ts'
 import { readCommandBatch } from '../../../machine/index.ts'
-import { batchesPerEntryMax } from '../../byzantine-filter.ts'
+import { batchesPerEntryMax } from '../../byzantine/filter.ts'
 
 // Under PBFT, a client signs its commands in batches. These tests call the machine directly, and check that a batch is
 // applied at most once, and only as its client has signed it.

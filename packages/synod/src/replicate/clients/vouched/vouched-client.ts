@@ -1,7 +1,7 @@
 import { encodeUtf8, isError, Rejected, type Failure } from '../../../core/index.ts'
 import { writeCommandBatch, writeQueryBatch } from '../../../machine/signed/batch.ts'
 import { isPosition } from '../../../machine/system/event-log.ts'
-import { isRichText } from '../../../machine/values.ts'
+import { isRichText } from '../../../machine/values/values.ts'
 import type { Emitted } from '../../streams/subscriptions.ts'
 import type { Call, Intent } from '../calling/call.ts'
 import { clientClosed } from '../calling/giving-up.ts'

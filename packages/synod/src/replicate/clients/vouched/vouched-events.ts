@@ -1,7 +1,7 @@
 import { Rejected, type Failure } from '../../../core/index.ts'
 import { rejectionOfCall } from '../../../machine/signed/outcomes.ts'
 import { parseOutcome } from '../../../machine/system/outcome-text.ts'
-import { decodeValue } from '../../../machine/values.ts'
+import { decodeValue } from '../../../machine/values/values.ts'
 import type { Emitted } from '../../streams/subscriptions.ts'
 import type { Link } from '../calling/link.ts'
 import type { Panel } from './panel.ts'

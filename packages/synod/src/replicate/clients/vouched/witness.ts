@@ -3,7 +3,7 @@ import { encodeUtf8, Malformed, Rejected, type Failure } from '../../../core/ind
 import { readCommandBatch, readQueryBatch } from '../../../machine/index.ts'
 import type { CommandBatch } from '../../../machine/index.ts'
 import type { SigningKeys } from '../../../runtime/index.ts'
-import type { Alarm } from '../../alarm.ts'
+import type { Alarm } from '../../base/alarm.ts'
 import type { Replica } from '../../replica.ts'
 import type { VouchRequest } from '../messages.ts'
 import { cancelled } from '../serving/share.ts'

@@ -1,0 +1,403 @@
+/**
+ * The replicated state of `replicate()`. `ReplicatedMachine` calls `MachineState.perform` for every operation, in log
+ * order and on every member, so all of this is deterministic. `perform` makes the simple changes itself, and passes the
+ * others on:
+ *
+ * - `CommandRunner` applies a _command_, which runs the user's code against the _storage_ with the user's data. A
+ *   command may request _effects_, which are work outside the cluster, and may set timers.
+ * - `TimerRunner` fires _timers_, which are commands that are scheduled for later.
+ * - `RunApplier` applies a _run_: the recorded writes of a command that only the leader has executed.
+ * - `Upgrader` switches to a later _version_ of the user's machine. Version 0 is a machine that declares none.
+ *
+ * The _cluster level_ is to Synod what the version is to the user's machine. It says which of Synod's own behaviors,
+ * called _rules_, are enabled. A _raise_ increases it, once all members run a release that supports the new level.
+ *
+ * @module
+ */
+import type { Index } from '../../core/index.ts'
+import { CommandRunner } from './command-runner.ts'
+import { Deduplicator } from './deduplicator.ts'
+import { addReport, type DigestSchedule } from '../digests/digest-schedule.ts'
+import { extraSumsKeeperOf } from '../digests/extra-sums.ts'
+import { foundingFrom, type Founding } from './founding.ts'
+import type { Head } from '../log/head.ts'
+import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from '../log/levels.ts'
+import type { CommandRules, Rules } from '../log/levels.ts'
+import type { CallIdentity, InputsOperation, Operation, WayOfExecution } from '../log/operations.ts'
+import type { MachineCode } from './machine-code.ts'
+import type { Outcome, Thrown } from '../values/outcome.ts'
+import { RunApplier } from '../runs/run-applier.ts'
+import { recorderOf, type WriteRecorder } from '../runs/write-recorder.ts'
+import { Sessions } from './sessions.ts'
+import { SignedBatches } from '../signed/signed-batches.ts'
+import type { Entry, StateParts } from './state-parts.ts'
+import { StorageFailure, type Storage } from '../contract/storage.ts'
+import { systemLimits } from '../system/limits.ts'
+import { SystemState } from '../system/system-state.ts'
+import { TimerRunner } from './timer-runner.ts'
+import { Upgrader } from './upgrader.ts'
+
+/** In a new lineage, effect IDs jump to the time in milliseconds times this. See `skipEffectIds`. */
+const effectIdsPerMs = 1000
+/**
+ * The highest ID to which they jump. Even if a clock is far ahead, that leaves 10¹⁵ safe integers for later effects.
+ */
+const effectJumpMax = 8e15
+
+/** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
+export class MachineState {
+  /** How many commands were applied or rejected. A migration counts as one. */
+  commands = 0
+  /** The cluster's version of the user's machine. Before the first command, this code need not support it. */
+  version = 0
+  /** The time of the latest command that was applied. */
+  clock = 0
+  /** The cluster level, which selects `rules`. */
+  level = 0
+  /** After each start, a member's first command opens a _session_, which keeps its commands' outcomes for retries. */
+  sessions: Sessions = new Sessions()
+  /** Effects that are not yet performed, by ID. */
+  effects: Map<number, unknown> = new Map()
+  /** The ID of the newest effect. */
+  lastEffect = 0
+  /** Tells this cluster from an earlier one with the same ID. Undefined if it began below the rule `foundings`. */
+  founding: Founding | undefined
+  /** Names the cluster's history. It changes when a restore or a recovery has lost the end of that history. */
+  lineage: string | undefined
+  /** When members next compare checksums of their states, and the checksums that they have reported. */
+  schedule: DigestSchedule = { next: 1, reports: [] }
+  /** The entry with the newest migration that this process has run. It is not replicated. */
+  lastMigrationIndex: Index | undefined
+  /** The `stamp` after the last run. Undefined if something else has changed the state since. */
+  lastRun: number | undefined
+  /**
+   * Undefined while commands run on every member. Otherwise only the leader runs them, and no log entry after this
+   * index has made a member run one. It is 0 if no entry has.
+   */
+  onLeaderAfter: Index | undefined
+  /** The timers, idempotency keys, events and clients. */
+  system: SystemState
+  readonly deduplicator: Deduplicator
+  readonly signedBatches: SignedBatches
+  readonly storage: Storage<unknown, unknown, unknown, unknown>
+  /**
+   * What the storage must know while it runs a command: the rules of the cluster level, and the command's own flags.
+   * The storage keeps a reference to this object, and so sees every change of its two fields.
+   */
+  readonly inForce: { cluster: Rules; command: CommandRules } = { cluster: rulesAt(0), command: usualCommandRules }
+  private readonly parts: StateParts
+  private readonly commandRunner: CommandRunner
+  private readonly timerRunner: TimerRunner
+  private readonly runApplier: RunApplier
+  private readonly upgrader: Upgrader
+
+  constructor(parts: StateParts) {
+    this.parts = parts
+    this.commandRunner = new CommandRunner(this, parts)
+    this.timerRunner = new TimerRunner(this, parts, this.commandRunner)
+    this.runApplier = new RunApplier(this, parts, this.commandRunner, this.timerRunner)
+    this.upgrader = new Upgrader(this, parts, this.commandRunner)
+
+    this.deduplicator = new Deduplicator(this, parts.options.isByzantine)
+    this.signedBatches = new SignedBatches(this, parts.verifyBatch)
+    // `isFinalized` is deprecated. It tells a storage that no member can go back to Synod 0.1.0, which has no levels.
+    this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
+
+    const { options, limits = systemLimits, indexSeed: seed = 0 } = parts
+    // A storage with its own files, such as SQLite, saves the system state in them too.
+    const isSaved = this.storage.files !== undefined
+    this.system = new SystemState({ isSaved, isByzantine: options.isByzantine, limits, seed })
+  }
+
+  get code(): MachineCode {
+    return this.parts.code
+  }
+
+  /** The rules of the cluster level. */
+  get rules(): Rules {
+    return this.inForce.cluster
+  }
+
+  /**
+   * A number that identifies the current state. A run records the stamp of the state on which the leader executed it
+   * (`basis`), and is applied only if the state still has that stamp.
+   *
+   * After a run, the stamp is a new number that the leader has chosen. After any other change, it is the count of
+   * commands. No stamp is used twice: the count only grows, and the leader's numbers are larger than any count.
+   */
+  get stamp(): number {
+    return this.lastRun ?? this.commands
+  }
+
+  /** Undefined unless the storage can record and replay writes at the current version. */
+  get recorder(): WriteRecorder | undefined {
+    return recorderOf(this.storage)
+  }
+
+  /** Where commands run, according to the log. It is `all` until the rule `loggedExecution` is in force. */
+  get execution(): WayOfExecution {
+    return this.onLeaderAfter === undefined ? 'all' : 'leader'
+  }
+
+  /** Sets where commands run after the log entry at `index`. */
+  setExecution(execution: WayOfExecution, index: Index): void {
+    if (execution === 'all') this.onLeaderAfter = undefined
+    else this.onLeaderAfter ??= this.commands === 0 ? 0 : index
+  }
+
+  /**
+   * Whether the operation must be skipped, because it would make every member run a command that is meant for the
+   * leader alone. Such an operation was proposed before the way of execution changed.
+   */
+  isMisdirected(operation: Operation): boolean {
+    if (this.execution === 'all') return false
+
+    // A retried call that has an outcome already runs nothing, and may get that outcome as usual.
+    if (operation.type === 'command') return this.isNew(operation)
+    return operation.type === 'fire' || operation.type === 'fireInVersion'
+  }
+
+  /** The position of the newest event. */
+  get position(): string {
+    return this.system.events.position
+  }
+
+  /**
+   * Whether the cluster cannot have served a client yet. Clients call declared commands and queries, which only a
+   * machine with a version has. A new cluster switches to that version after it has raised its level.
+   */
+  get isUnused(): boolean {
+    return this.commands === 0 && this.version === 0
+  }
+
+  /** Whether this code can run the cluster's version. */
+  get isSupported(): boolean {
+    return this.parts.code.versions.includes(this.version)
+  }
+
+  /** Whether the state has a version that this code cannot run. Nothing may read the state until it is migrated. */
+  get awaitsMigration(): boolean {
+    return this.commands > 0 && !this.isSupported
+  }
+
+  /** The format of the state, such as `sqlite`. Undefined at version 0, whose stored data does not name a kind. */
+  get kind(): string | undefined {
+    return this.version === 0 ? undefined : this.parts.code.kinds.get(this.version)
+  }
+
+  setVersion(version: number): void {
+    this.version = version
+    if (this.kind !== undefined) this.parts.observer?.reachedKind(this.kind)
+  }
+
+  private setLevel(level: number): void {
+    this.level = level
+    this.inForce.cluster = rulesAt(level)
+  }
+
+  /**
+   * Performs the next operation of a log entry, and returns its outcome if it has one for its caller. Throws a
+   * `StorageFailure` if this member must halt.
+   *
+   * A command that throws is normally rejected at once. But during a replay, this member's previous code may have
+   * applied it. The _guard_ then waits for the other members' votes on its outcome, and this method throws `Postponed`.
+   */
+  perform(operation: Operation, entry: Entry): Outcome | undefined {
+    switch (operation.type) {
+      case 'open':
+        // A member begins a session. `opening` orders its starts, so that the sessions of earlier ones can be closed.
+        this.sessions.open(operation.member, operation.opening)
+        return undefined
+      case 'inputs':
+        // The time and the random seed for the entry's commands. They count only if they come first in the entry, that
+        // is, if none of its operations is done yet.
+        if (entry.done === 0) entry.inputs = operation
+        if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
+        return undefined
+      case 'command':
+        // A command may be in the log several times. `once` runs it the first time, and later repeats its outcome.
+        return this.deduplicator.once(entry.index, operation, operation.text, () =>
+          this.commandRunner.applyCommand(entry, operation),
+        )
+      case 'run':
+        this.runApplier.apply(entry, operation)
+        return undefined
+      case 'repeat':
+        // The command need not run, as when a call is retried. This only reports its stored outcome, or its refusal.
+        this.runApplier.repeatOutcome(entry, operation.command)
+        return undefined
+      case 'signedCommands':
+        // A batch of commands that a PBFT client has signed.
+        this.commandRunner.applyBatch(entry, operation.text, operation.time)
+        return undefined
+      case 'orderedQueries':
+        // A client wants every member to run its queries at this point in the log. They do not change the state.
+        this.parts.observer?.queriesOrdered?.(operation.text, entry.index)
+        return undefined
+      case 'attemptTimers':
+        // A leader is about to run these timers' commands. If one crashes it, the next leader can tell from this
+        // record.
+        for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
+        return undefined
+      case 'fire':
+        // Runs the earliest timer, if it is due. `isAmongDialects` says that the members have libraries, such as
+        // SQLite, that behave differently. A command that depends on such a difference is then rejected.
+        this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
+        return undefined
+      case 'fireInVersion':
+        // The same, unless the version has changed since the proposal. The new one may lack the timer's command.
+        if (operation.version === this.version) this.timerRunner.fire(entry, operation.time, operation.isAmongDialects)
+        return undefined
+      case 'suspendTimers':
+      case 'resumeTimers':
+      case 'retryTimers':
+      case 'dropTimers':
+        return this.timerRunner.change(entry, operation)
+      case 'retainKeys':
+        // Sets for how long idempotency keys are kept.
+        this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
+        return undefined
+      case 'performed':
+        // The leader reports that it has performed this effect.
+        this.effects.delete(operation.effect)
+        return undefined
+      case 'digest':
+        // A member reports the checksum of its state.
+        addReport(this.schedule, operation.digest, this.commands)
+        return undefined
+      case 'upgrade':
+        if (operation.version > this.version) this.upgrader.upgrade(entry, operation)
+        return undefined
+      case 'setExecution':
+        if (operation.version === this.version) this.setExecution(operation.execution, entry.index)
+        return undefined
+      case 'raise':
+        if (operation.level > this.level) this.raiseLevel(entry, operation.level)
+        return undefined
+      case 'compare':
+        // The members are about to compare their contents. A storage's incremental checksum may have to start afresh.
+        if (operation.resetsSum) extraSumsKeeperOf(this.storage)?.resetRunningSum()
+        return undefined
+      // These change no state. `clock`, `votes` and `content` are messages between members, which other code reads from
+      // the log. `nothing` stands for such a message that is malformed or unknown.
+      case 'clock':
+      case 'votes':
+      case 'content':
+      case 'nothing':
+        return undefined
+    }
+  }
+
+  private raiseLevel({ index, inputs }: Entry, level: number): void {
+    if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
+
+    this.countAsSuccessfulMigration(index)
+
+    this.lastRun = undefined
+    this.setLevel(level)
+    if (this.rules.foundings && this.commands === 0 && inputs !== undefined) this.beginHistory(inputs)
+    this.parts.observer?.raised?.(level)
+  }
+
+  /**
+   * A cluster without commands may stand in the place of one that has lost all its disks. This sets the two apart. It
+   * is a part of the raise, for which all calls wait, so a new cluster serves nothing before it.
+   */
+  private beginHistory(inputs: InputsOperation): void {
+    this.skipEffectIds(inputs.time)
+
+    // If the cluster has served already, its clients would take a founding for a sign of another cluster.
+    if (this.isUnused) this.founding ??= foundingFrom(inputs, this.level)
+  }
+
+  /**
+   * Release 0.1.0 does not know raises, and must stop at one. So the log disguises a raise as a migration to a version
+   * that no machine has, at which that release stops unless the migration was rejected. To stay consistent with that
+   * disguise, this counts the raise at this log index as a migration that has succeeded.
+   */
+  private countAsSuccessfulMigration(index: Index): void {
+    // A migration takes a command number, except before the first command.
+    if (this.commands === 0) return
+    this.commands++
+
+    // The guard expects an outcome for each command number. A function that does not throw stands for a success.
+    this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
+  }
+
+  /** Switches to a new lineage after a restore or a recovery. */
+  private enterLineage(lineage: string, time: number): void {
+    // Byzantine engines have no effects.
+    if (lineage === this.lineage || this.parts.options.isByzantine) return
+
+    this.lineage = lineage
+    this.skipEffectIds(time)
+  }
+
+  /**
+   * A history that was lost may have used any number of effect IDs, and those must not be used again. So the IDs jump
+   * to `time * effectIdsPerMs`. The lost history cannot have got that far, because no cluster requests that many
+   * effects in a millisecond.
+   */
+  private skipEffectIds(time: number): void {
+    this.lastEffect = Math.max(this.lastEffect, Math.min(time * effectIdsPerMs, effectJumpMax))
+  }
+
+  /** Whether the command of this call would have to run: it has no outcome yet, and is not refused. */
+  isNew(call: CallIdentity): boolean {
+    return this.deduplicator.isNew(call)
+  }
+
+  /** Counts a call whose outcome is known without running the user's code. Returns the outcome to report. */
+  conclude(index: Index, outcome: Outcome): Outcome {
+    return this.commandRunner.conclude(index, outcome)
+  }
+
+  /** Tests the migration to the newest version, on a state that belongs to no log. Returns its error, if any. */
+  tryMigration(time: number): Thrown | undefined {
+    return this.upgrader.tryMigration(time)
+  }
+
+  // Saving and restoring
+
+  /**
+   * Returns the "head", which is Synod's own part of a stored state. The caller chooses the sessions and effects in it.
+   */
+  headWith(sessions: Head['sessions'], effects: Head['effects']): Head {
+    const { commands, lastEffect, schedule, version, clock, kind, level, lineage, lastRun, onLeaderAfter } = this
+    const keyRetention = this.system.keys.retention
+    return {
+      commands,
+      lastSession: this.sessions.newest,
+      sessions,
+      lastEffect,
+      effects,
+      digests: { ...schedule },
+      ...(version > 0 && { version, clock }),
+      ...(kind !== undefined && { kind }),
+      ...(this.founding !== undefined && { founding: this.founding }),
+      ...(lineage !== undefined && { lineage }),
+      ...(keyRetention !== undefined && { keyRetention }),
+      ...(lastRun !== undefined && { lastRun }),
+      ...(onLeaderAfter !== undefined && { onLeaderAfter }),
+      level,
+    }
+  }
+
+  /** Takes over the state of a snapshot, or of the storage's files. The caller replaces the storage's own content. */
+  replace(head: Head, system: SystemState): void {
+    this.system = system
+    system.keys.retention = head.keyRetention
+    this.setVersion(head.version ?? 0)
+    this.clock = head.clock ?? 0
+    this.setLevel(head.level)
+    this.commands = head.commands
+    this.sessions = Sessions.read(head.sessions, head.lastSession)
+    this.lastEffect = head.lastEffect
+    this.founding = head.founding
+    this.lineage = head.lineage
+    this.lastRun = head.lastRun
+    this.onLeaderAfter = head.onLeaderAfter
+    this.effects = new Map(head.effects)
+    this.schedule = { ...head.digests }
+  }
+}

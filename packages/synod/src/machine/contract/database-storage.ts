@@ -1,0 +1,27 @@
+import type { SnapshotSource } from '../../core/index.ts'
+
+/** What the storage of a `sqlite` machine offers to the rest of Synod, beyond the public `Storage` interface. */
+export interface DatabaseStorage {
+  /**
+   * Like `Storage.snapshot`, but without the deleted data that remains in a database file. It leaves temporary files in
+   * the directory `scratch`, and makes progress only while the event loop runs.
+   */
+  compactedSnapshot(scratch: string): SnapshotSource
+
+  /**
+   * Whether the migrations to this version of the machine use SQL that the first releases of Synod refuse. Such SQL is
+   * allowed only under the rule `allMigrations`, which takes effect once every member runs a release that has it.
+   */
+  needsAllMigrations(version: number): boolean
+
+  /**
+   * Whether a migration has different line endings (CRLF or LF) in this code than it had when it ran. SQLite stores the
+   * text of a schema, so a new member that replayed the migration would end up with a different database.
+   */
+  readonly hasOtherLineEnds: boolean
+}
+
+/** Returns the storage as a `DatabaseStorage` if it belongs to a `sqlite` machine, and otherwise undefined. */
+export function databaseStorageOf(storage: object): DatabaseStorage | undefined {
+  return 'compactedSnapshot' in storage ? (storage as DatabaseStorage) : undefined
+}

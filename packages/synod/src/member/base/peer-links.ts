@@ -1,0 +1,91 @@
+import { beginFrame, Malformed, openFrame, sealFrame, Writer } from '../../core/index.ts'
+import type { Codec, Hello, Milliseconds, NodeId, Ports } from '../../core/index.ts'
+import {
+  isSafeForEarlierReleases,
+  messageTypes,
+  readPeerMessage,
+  UnknownMessage,
+  writePeerMessage,
+  type PeerMessage,
+} from './peer-messages.ts'
+
+/**
+ * Turns the messages between members into checksummed frames, and back.
+ *
+ * During an upgrade, a peer may run an `earlier` release: one from before watermarks and health reports were added.
+ * Such a peer would log each message of a newer type as a damaged frame, so those messages are not sent to it. A peer
+ * with a `current` release silently skips the types that it does not know.
+ */
+export class PeerLinks<Message> {
+  private readonly ports: Ports
+  private readonly codec: Codec<Message, unknown>
+  /** The buffer in which each outgoing frame is built. */
+  private readonly out = new Writer(4096)
+  /** The release of each connected peer. */
+  private readonly releases = new Map<NodeId, 'current' | 'earlier'>()
+
+  constructor(ports: Ports, codec: Codec<Message, unknown>) {
+    this.ports = ports
+    this.codec = codec
+  }
+
+  /**
+   * Called when a peer's handshake is accepted. `lastSeen` is a watermark: how far this member had synced its journal,
+   * as the peer remembers it. Earlier releases do not send that field, so its presence tells the two kinds apart.
+   */
+  greeted({ from, lastSeen }: Hello): void {
+    this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')
+  }
+
+  /** Forgets the peer's release, because the peer may come back with a different one. */
+  disconnected(peer: NodeId): void {
+    this.releases.delete(peer)
+  }
+
+  /** Returns undefined if the peer is not connected. */
+  releaseOf(peer: NodeId): 'current' | 'earlier' | undefined {
+    return this.releases.get(peer)
+  }
+
+  /** The round-trip time to the peer, or 0 if the transport reports none. */
+  roundTrip(to: NodeId): Milliseconds {
+    return this.ports.links.roundTrip?.(to) ?? 0
+  }
+
+  /** How long the oldest message with log entries has been in transit to the peer, or 0 if none is. */
+  backlog(to: NodeId): Milliseconds {
+    return this.ports.links.backlog?.(to) ?? 0
+  }
+
+  /** Returns false if the message was dropped. */
+  transmit(to: NodeId, message: PeerMessage<Message>): boolean {
+    const { ports } = this
+    if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
+
+    // A link has separate channels, so that urgent messages such as votes never wait behind large ones. A `protocol`
+    // message belongs to the consensus engine, whose codec chooses the channel.
+    const channel =
+      message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
+    const formatVersion = ports.links.version?.(to, channel)
+    beginFrame(this.out, formatVersion)
+    writePeerMessage(message, this.codec, this.out)
+
+    // The frame refers to the bytes of its commands. Those never change, so the transport need not copy them.
+    const isPayloadConstant = true
+    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), isPayloadConstant)
+  }
+
+  /** Returns undefined if the frame is unreadable. It then counts as lost, which protocols must handle anyway. */
+  read(from: NodeId, frame: Uint8Array, version: number | undefined): PeerMessage<Message> | undefined {
+    const { checksum, log } = this.ports
+    try {
+      return readPeerMessage(openFrame(frame, checksum, version), this.codec)
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error
+      if (error instanceof UnknownMessage)
+        log.debug('skipped a message of a later release', { from, why: error.message })
+      else log.warn('dropped a damaged frame', { from, why: error.message })
+      return undefined
+    }
+  }
+}

@@ -1,0 +1,575 @@
+import {
+  assert,
+  isByzantineEngine,
+  Rejected,
+  Unknown,
+  type Command,
+  type Failure,
+  type Milliseconds,
+  type NodeId,
+  type Term,
+} from '../../core/index.ts'
+import { Admission } from './admission.ts'
+import { FlightWindow, type Flight } from './flight-window.ts'
+import { ForwardedCommands } from './forwarded-commands.ts'
+import type { MemberCore } from '../base/member-core.ts'
+import type { CommandTimings } from '../base/member-parts.ts'
+import { lengthBytes } from './operation-queue.ts'
+import type { ProposalLimits } from '../base/options.ts'
+import type { PeerMessage } from '../base/peer-messages.ts'
+import { Pipeline, roundTripsVia, type Departure } from './pipeline.ts'
+import { ProposalQueue, type Draft } from './proposal-queue.ts'
+import type { RequestTracker } from './requests.ts'
+
+type Core<Context> = Pick<
+  MemberCore<Context>,
+  | 'ports'
+  | 'options'
+  | 'engine'
+  | 'status'
+  | 'fail'
+  | 'faultModel'
+  | 'timers'
+  | 'sequences'
+  | 'counters'
+  | 'links'
+  | 'effects'
+  | 'syncTimes'
+  | 'transmit'
+  | 'hooks'
+  | 'applyTime'
+  | 'silence'
+>
+
+/** Every release and every engine can replicate an operation of this size. */
+export const defaultOperationBytes: number = 14 * 1024 * 1024
+
+/**
+ * A large command takes long to arrive and to be stored, so its resend waits one retry interval per this many bytes.
+ */
+const bytesPerRetry = 4 * 1024 * 1024
+
+/** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
+const byzantinePhases = 3
+
+/** During congestion, the bytes in flight are split into this many times as many commands as usual. */
+const congestedSplit = 3
+
+/** A command that was proposed or forwarded, and is not decided yet. */
+interface Pending<Context> {
+  /**
+   * The command's operations (`bytes`) and their callers (`contexts`). Undefined once those were answered, or put back
+   * in the queue.
+   *
+   * A draft has up to three sections. First comes a _preface_, one operation that the host program may add to every
+   * command. The host's internal operations, such as lease expiries, follow from `internalStart`, and the clients'
+   * operations from `clientStart`.
+   */
+  draft: Draft<Context> | undefined
+  readonly command: Command
+  /** The term whose leader is to propose the command. */
+  readonly term: Term
+  /** The member that the command was handed to: the leader, or in a Byzantine cluster this member itself. */
+  readonly receiver: NodeId
+  /** What `Pipeline` needs to know about the moment of the proposal, once the command is decided. */
+  readonly departure: Departure
+  /** What `FlightWindow` needs to know about the same moment, once the command is applied. */
+  readonly flight: Flight
+  /** When the command was last sent to the leader. */
+  forwardedAt: Milliseconds
+  /** Whether the leader has confirmed that it proposed the command. */
+  isTaken: boolean
+}
+
+/** A summary of the pending commands that are _in flight_, which means that they can be expected to be decided. */
+interface InFlight<Context> {
+  commands: number
+  bytes: number
+  oldest: Pending<Context> | undefined
+  newest: Pending<Context> | undefined
+}
+
+/**
+ * Takes the writes of this member's clients through consensus, and tracks each until it is decided or known to be lost.
+ *
+ * 1. `submit` queues an operation, which is one write. Its `Context` identifies the client that waits for it.
+ * 2. At the end of the tick (one turn of the event loop), `flush` batches the queued operations into a command, which
+ *    becomes one log entry. A leader gives the command to its consensus engine. A follower forwards it to the leader.
+ * 3. When the command is decided, the apply loop calls `decided` to learn which clients wait for it.
+ *
+ * A command is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
+ * term is decided, a command that is still undecided is lost for good, and its operations can safely go into a new
+ * command. So no write is applied twice, and no client waits for a lost one.
+ *
+ * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command, and any later leader
+ * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
+ * of this member is decided first.
+ *
+ * Flow control decides when the next command may leave. A member normally has at most `limits.undecided` commands in
+ * flight, by default two. Writes that arrive meanwhile collect in the queue, and are proposed together after a
+ * decision. Two independent parts adjust that:
+ *
+ * - `Pipeline` lets further commands go early. With distant members or slow disks, waiting for a decision would take
+ *   too long.
+ * - `FlightWindow` limits the bytes in flight, so that an overloaded cluster does not build up long queues.
+ */
+export class Proposals<Context> implements RequestTracker {
+  private readonly core: Core<Context>
+  readonly limits: ProposalLimits
+  /** The timings of this member's last decided command. The object is reused. */
+  readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
+  /** The operations that are not in a command yet. */
+  private readonly queue: ProposalQueue<Context>
+  /** The undecided commands by sequence number, in the order in which they were proposed. */
+  private readonly pending = new Map<number, Pending<Context>>()
+  /** Decides when a command may leave while earlier ones are still undecided. */
+  private readonly pipeline: Pipeline
+  /** Passes commands to the engine, and shares an overloaded engine fairly among the members. */
+  private readonly admission: Admission
+  /** On the leader: handles the commands of other members. */
+  private readonly forwardedCommands: ForwardedCommands
+  /** Limits how many bytes may be in flight. That limit is called the window. */
+  private readonly window = new FlightWindow()
+  private readonly syncTime: () => Milliseconds
+  /** The number and total size of the operations in `pending` that still wait for a response. */
+  private readonly pendingOperations = { count: 0, bytes: 0 }
+  /** The command that the state machine is applying, if it is this member's. Set by `decided`, for `applied`. */
+  private applying: Pending<Context> | undefined
+  /** Set by `proposeNothing`, until a command has been proposed. */
+  private wantsEmptyCommand = false
+  /**
+   * After a refusal, nothing is proposed before this time. The refusing member may need a moment to learn who leads.
+   */
+  private pausedUntil: Milliseconds = 0
+
+  /** `syncTime` returns how long this member's recent syncs took. */
+  constructor(core: Core<Context>, syncTime: () => Milliseconds) {
+    this.core = core
+    this.syncTime = syncTime
+    this.limits = core.options.proposals
+    this.pipeline = new Pipeline(core, () => this.outstanding)
+    this.admission = new Admission(core)
+    this.forwardedCommands = new ForwardedCommands(core, this.admission)
+    // The pipeline tells the queue to end a command early if it would take too long on the links.
+    this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
+  }
+
+  /** Number of operations that wait for a response. */
+  get outstanding(): number {
+    return this.queue.count + this.pendingOperations.count
+  }
+
+  /** Whether this client operation is in no command yet. If its caller gives up now, it will never be applied. */
+  isQueued(context: Context): boolean {
+    return this.queue.includes(context)
+  }
+
+  /** Queues a copy of the operation. If it cannot, it returns a rejection, which the caller must deliver later. */
+  submit(operation: Uint8Array, context: Context): Rejected | undefined {
+    const operationBytesMax = this.limits.operationBytes ?? defaultOperationBytes
+    if (operation.length > operationBytesMax) {
+      const message = `the operation has ${operation.length} bytes, but the limit is ${operationBytesMax}: split it into smaller ones`
+      return new Rejected(message, { code: 'too-large' })
+    }
+
+    const isQueued = this.queue.push(operation, context, this.core.ports.clock.now(), this.pendingOperations)
+    if (isQueued) return undefined
+
+    this.core.counters.proposalsShed++
+    return new Rejected('too many operations are in flight: try again later', { code: 'overloaded' })
+  }
+
+  // Proposing
+
+  /** Called at the end of each tick. Proposes or forwards as many commands as the limits allow. */
+  flush(): void {
+    if (this.queue.count === 0 && !this.wantsEmptyCommand) return
+
+    let mayContinue = true
+    while (mayContinue) mayContinue = this.proposeNext()
+
+    // While it built the commands, the queue may have dropped operations whose responses would come too late.
+    this.queue.rejectDropped(this.core.ports.clock.now())
+  }
+
+  /** Proposes or forwards one command, if the limits allow it. Returns true if another may follow at once. */
+  private proposeNext(): boolean {
+    const { options, status, faultModel, ports, applyTime } = this.core
+    const { leading, term } = status
+    // In a Byzantine cluster, every member gives its commands to its own engine, which passes them on.
+    const receiver = faultModel.isByzantine ? options.self : status.leader
+    const isProposedHere = leading || faultModel.isByzantine
+    if (receiver === undefined) return false
+
+    // Step 1: check that a command may leave now, and choose its size.
+    const inFlight = this.summarizeInFlight(term)
+    const now = ports.clock.now()
+    const windowBytes = this.window.size(now, this.unavoidableLatency(receiver), this.queue.meanOperationBytes)
+    const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
+
+    // However small the window is, it has room for `limits.undecided` commands.
+    const isWindowFull = inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes
+    if (isWindowFull || !this.mayProposeAnother(inFlight, commandBytes, now)) return false
+
+    if (now < this.pausedUntil) {
+      this.wakeAfter(this.pausedUntil - now)
+      return false
+    }
+
+    // Step 2: build the command. If it is for this member's own engine, the engine may refuse it on the spot.
+    const draft = this.queue.take(now, commandBytes)
+    if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
+
+    const command = this.createCommand(draft.bytes)
+    if (isProposedHere && !this.admission.propose(command)) {
+      this.queue.putBack(draft)
+      this.pause()
+      return false
+    }
+    this.wantsEmptyCommand = false
+
+    // Step 3: remember the command until it is decided, and send it to the leader if that is another member.
+    const bytes = inFlight.bytes + draft.bytes.length
+    const departure = { at: now, commands: inFlight.commands + 1, bytes, commitIndex: status.decided }
+    // `applyTime.total` is how long the state machine has worked since the member started.
+    const flight = this.window.depart(now, bytes, applyTime.total)
+    const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
+    assert(!this.pending.has(command.sequence), 'no command is proposed twice')
+    this.pending.set(command.sequence, pending)
+    this.pendingOperations.count += draft.contexts.length
+    this.pendingOperations.bytes += operationBytesOf(draft)
+
+    if (!isProposedHere) this.forward(pending)
+    return this.queue.count > 0
+  }
+
+  /**
+   * Returns into how many commands the window is split.
+   *
+   * A command occupies only one link or disk at a time. When congestion has made the window small, it is split into
+   * more commands, to keep all of them busy. For a Byzantine engine, which takes large commands one by one, it is not
+   * split at all.
+   */
+  private commandsPerWindow(now: Milliseconds): number {
+    if (this.core.faultModel.isByzantine) return 1
+    return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
+  }
+
+  /**
+   * The latency that this member's own disk and the links explain. `roundTripsVia` adds two round trips: the one to the
+   * receiver, and the one to the farthest voter.
+   */
+  private unavoidableLatency(receiver: NodeId): Milliseconds {
+    const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
+    return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
+  }
+
+  /** Commands of earlier terms are left out, except in a Byzantine cluster, where a command is not bound to a term. */
+  private summarizeInFlight(term: Term): InFlight<Context> {
+    const inFlight: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
+    for (const pending of this.pending.values()) {
+      if (pending.term !== term && !this.core.faultModel.isByzantine) continue
+      inFlight.commands++
+      inFlight.bytes += pending.command.bytes.length
+      inFlight.oldest ??= pending
+      inFlight.newest = pending
+    }
+    return inFlight
+  }
+
+  /**
+   * Whether another command may be proposed now, given those that are still undecided. The caller has already checked
+   * the bytes in flight. This checks the number of commands, and whether the next one should wait to grow. If the
+   * command may leave at a known later time, a timer is set for then.
+   */
+  private mayProposeAnother(inFlight: InFlight<Context>, commandBytes: number, now: Milliseconds): boolean {
+    const { commands, bytes, oldest, newest } = inFlight
+    const { engine, faultModel, status, links } = this.core
+    if (isByzantineEngine(engine)) {
+      // A Byzantine engine takes one command at a time, unless it says that it can "pipeline" the next behind it.
+      if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
+      // A voter that runs a release from before pipelining cannot take part in it, so no further command is added.
+      if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
+    }
+
+    // Nothing is in flight.
+    if (oldest === undefined || newest === undefined) return true
+
+    // Each command costs every member a sync and two messages, so small ones are wasteful. If the newest command in
+    // flight has 50 operations and only 10 are queued, those wait for its decision. They may leave sooner if the queue
+    // grows to 50, or fills a command.
+    const isBatchFull = this.queue.exceeds(commandBytes)
+    const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
+    const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided
+    if (!faultModel.isByzantine && commands < commandsMax && !shouldGrow) return true
+
+    // The command would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
+    // earlier time to leave. Otherwise it returns Infinity.
+    const { pipeline } = this
+    const timeForLinks = pipeline.nextDeparture(newest.receiver, oldest.departure, newest.departure, bytes, isBatchFull)
+    const timeForDisks = pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
+    const departureTime = Math.min(timeForLinks, timeForDisks)
+    if (departureTime === Infinity) return false
+
+    const wait = departureTime - now
+    if (wait > 0) this.core.timers.ensureWithin('departure', wait)
+    return wait <= 0
+  }
+
+  /**
+   * Makes the next `flush` propose an empty command, unless real ones are queued or in flight. This makes the log grow
+   * even in an idle cluster. A member needs that to find out where the log ends, or to finish repairing its own copy.
+   */
+  proposeNothing(): void {
+    if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
+  }
+
+  private createCommand(bytes: Uint8Array): Command {
+    const command = {
+      origin: this.core.options.self,
+      sequence: this.core.sequences.take(),
+      checksum: this.core.ports.checksum(bytes),
+      bytes,
+    }
+    return Object.freeze(command)
+  }
+
+  // Forwarding
+
+  private forward(pending: Pending<Context>): void {
+    // The oldest command that is still pending. The leader may forget what it has done with all earlier ones.
+    const lowest = this.pending.keys().next().value ?? pending.command.sequence
+    this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
+  }
+
+  /** Resends a command if its decision is overdue, because the link may have lost the command or the response. */
+  private resendIfOverdue(pending: Pending<Context>, now: Milliseconds): void {
+    const { options, links, timers } = this.core
+    const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
+    const dueAt = pending.forwardedAt + intervals * options.retry + roundTripsVia(this.core, pending.receiver)
+    if (dueAt > now) {
+      timers.ensureWithin('repeat', dueAt - now)
+      return
+    }
+
+    // `backlog` is how long the link's oldest message has been in transit. If that message is about as old as this
+    // command, or older, the command is probably still queued on the link and not lost.
+    const sinceForwarded = now - pending.forwardedAt
+    if (links.backlog(pending.receiver) > sinceForwarded - options.retry / 2) return
+
+    pending.forwardedAt = now
+    this.forward(pending)
+  }
+
+  /** The leader has proposed this command, so it is never resent, however long its decision takes. */
+  handleTaken(from: NodeId, { term, sequence }: Extract<PeerMessage<never>, { type: 'taken' }>): void {
+    const pending = this.pending.get(sequence)
+    if (pending?.term === term && pending.receiver === from) pending.isTaken = true
+  }
+
+  /** On the leader: handles another member's command. `hasSpace` says whether the disks have room for another entry. */
+  handleForward(
+    from: NodeId,
+    { term, lowest, command }: Extract<PeerMessage<never>, { type: 'forward' }>,
+    hasSpace: boolean,
+  ): void {
+    this.forwardedCommands.handle(from, term, lowest, command, hasSpace)
+  }
+
+  /** Handles the leader's report that it did not propose this member's command, and never will. */
+  handleRefusal(from: NodeId, { term, sequence, reason }: Extract<PeerMessage<never>, { type: 'refused' }>): void {
+    const pending = this.pending.get(sequence)
+    if (pending === undefined || pending.term !== term || pending.receiver !== from) return
+
+    this.pending.delete(sequence)
+    if (reason === 'no-space') {
+      // A member that is repairing its log keeps calling `proposeNothing`. Without a pause, it would send the next
+      // empty command at once, and be refused again.
+      if (countSubmitted(pending) === 0) this.pause()
+      this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
+    } else {
+      this.requeue(pending)
+      this.pause()
+    }
+  }
+
+  /**
+   * A leader refuses commands while it hands over. With the option `fastFailover`, which is on by default, the pause
+   * after such a refusal ends as soon as the successor is known.
+   */
+  leaderChanged(): void {
+    if (this.core.options.fastFailover === true) this.pausedUntil = 0
+  }
+
+  private pause(): void {
+    this.pausedUntil = this.core.ports.clock.now() + this.limits.pause
+    this.wakeAfter(this.limits.pause)
+  }
+
+  /** Makes `flush` run again within `delay`. It uses the retry timer: the member flushes after every timer. */
+  private wakeAfter(delay: Milliseconds): void {
+    this.core.timers.ensureWithin('repeat', delay)
+  }
+
+  // Outcomes
+
+  /**
+   * Called when one of this member's commands is decided. Returns the contexts of the clients that wait for it, or
+   * undefined if none does: they may have timed out, or the command may date from before a restart.
+   */
+  decided(command: Command): readonly Context[] | undefined {
+    const pending = this.pending.get(command.sequence)
+    if (pending === undefined) return undefined
+
+    assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
+    this.pending.delete(command.sequence)
+
+    // In a Byzantine cluster, this member's earlier commands that are still undecided are now lost.
+    if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
+
+    const now = this.core.ports.clock.now()
+    const draft = this.detachDraft(pending)
+    this.pipeline.commandDecided(pending.receiver, pending.departure, now)
+    if (draft === undefined || draft.contexts.length === 0) return undefined
+
+    this.applying = pending
+    this.recordTimings(draft, pending.departure, now)
+    this.queue.decided(draft, pending.departure.at, now)
+    return draft.contexts
+  }
+
+  private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
+    const { timings } = this
+    const { arrivals, internalStart, clientStart } = draft
+    // `opened` is when the command's oldest operation arrived. `arrivals` has that time for each operation. The oldest
+    // is the first of either the internal section or the clients' section.
+    timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
+    timings.proposed = departure.at
+    timings.decided = now
+    timings.operations = draft.contexts.length
+    timings.bytes = operationBytesOf(draft)
+  }
+
+  /** Called when the state machine has applied a command of any member, which took `duration`. Updates flow control. */
+  applied(commandBytes: number, duration: Milliseconds): void {
+    const { ports, status, applyTime } = this.core
+    const pending = this.applying
+    this.applying = undefined
+    this.window.applied(commandBytes)
+
+    // Only this member's own commands have a known latency. If the term has changed since the proposal, that latency
+    // includes an election, and says nothing about the load.
+    if (pending === undefined || pending.term !== status.term) return
+
+    // Two parts learn from this command's latency:
+    // - `shedding`, which under overload drops the queued operations that would be answered too late.
+    // - The window, which grows or shrinks when it is told that the command's flight has ended (`landed`).
+    const now = ports.clock.now()
+    const { shedding } = this.queue
+    const unavoidable = this.unavoidableLatency(pending.receiver)
+    this.window.measureCost(this.timings.operations, duration)
+    shedding.measured(now - pending.departure.at)
+    this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
+  }
+
+  /** Called when an entry of `term` is decided. The undecided commands of earlier terms are now lost. */
+  termDecided(term: Term): void {
+    if (this.core.faultModel.isByzantine) return
+    this.requeueLost((pending) => pending.term < term)
+  }
+
+  /** Puts the operations of lost commands back in the queue, so that they go into new commands. */
+  private requeueLost(isLost: (pending: Pending<Context>) => boolean): void {
+    for (const pending of this.pending.values()) {
+      if (!isLost(pending)) continue
+      this.pending.delete(pending.command.sequence)
+      this.requeue(pending)
+    }
+  }
+
+  private requeue(lost: Pending<Context>): void {
+    const draft = this.detachDraft(lost)
+    if (draft !== undefined) this.queue.putBack(draft)
+  }
+
+  /** Called when a snapshot has replaced the state. This member cannot tell which commands in flight it includes. */
+  stateReplaced(): void {
+    for (const pending of this.pending.values()) {
+      this.fail(
+        pending,
+        new Unknown('a snapshot was installed before the response arrived: the operation may have been applied', {
+          code: 'timeout',
+        }),
+      )
+    }
+    this.pending.clear()
+  }
+
+  /**
+   * Called by the retry timer. Resends commands that the links may have dropped, and fails the operations that have
+   * timed out. Returns true if any operations or commands are left.
+   *
+   * A command has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
+   * all timeouts while the disks are slow.
+   */
+  repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
+    const { term, leading } = this.core.status
+    for (const pending of this.pending.values()) {
+      // `patience` is the request timeout. A command that times out stays pending, because it may still be decided.
+      const hasTimedOut = pending.departure.at + this.limits.patience <= expired
+      if (hasTimedOut && pending.draft !== undefined) {
+        this.fail(
+          pending,
+          new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),
+        )
+      }
+
+      const isForwarded = !leading && pending.term === term && pending.receiver !== this.core.options.self
+      if (isForwarded && !pending.isTaken) this.resendIfOverdue(pending, now)
+    }
+
+    this.queue.dropOverdue(now)
+    this.queue.rejectDropped(now)
+    return this.queue.count > 0 || this.pending.size > 0
+  }
+
+  /** Fails all operations, because the member has halted. */
+  stop(): void {
+    this.queue.dropAll()
+    this.queue.rejectDropped(this.core.ports.clock.now())
+    for (const pending of this.pending.values()) {
+      this.fail(pending, new Unknown('the member stopped before the response arrived', { code: 'stopping' }))
+    }
+    this.pending.clear()
+  }
+
+  private fail(pending: Pending<Context>, error: Failure): void {
+    const contexts = this.detachDraft(pending)?.contexts ?? []
+    for (const context of contexts) {
+      this.core.counters.proposalsFailed++
+      this.core.fail(context, error)
+    }
+  }
+
+  /** Detaches the operations from their command and returns them. It does so only once, so none is answered twice. */
+  private detachDraft(pending: Pending<Context>): Draft<Context> | undefined {
+    const { draft } = pending
+    if (draft === undefined) return undefined
+
+    pending.draft = undefined
+    this.pendingOperations.count -= draft.contexts.length
+    this.pendingOperations.bytes -= operationBytesOf(draft)
+    assert(this.pendingOperations.count >= 0, 'no operation is answered twice')
+    return draft
+  }
+}
+
+/** The total size of a draft's operations, without the length field that precedes each. */
+function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
+  return bytes.length - lengthBytes * contexts.length
+}
+
+/** The number of operations in a command that came through `submit`, which is all of them except the preface. */
+function countSubmitted({ draft }: Pending<unknown>): number {
+  return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
+}

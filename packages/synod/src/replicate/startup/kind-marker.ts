@@ -1,0 +1,38 @@
+/**
+ * Each _kind_ of state machine, such as `collections` or `sqlite`, stores its state differently. A member that is
+ * started with the wrong kind would find no state that it can read, and would take its data directory for a damaged
+ * one. To prevent that, an empty _marker_ file, such as `kind-sqlite`, says which kind has run in the directory.
+ *
+ * @module
+ */
+import type { Ports } from '../../core/index.ts'
+import { wrongKindMessage, type MachineCode } from '../../machine/index.ts'
+import { HaltedAtStart } from '../../runtime/index.ts'
+
+const prefix = 'kind-'
+
+/**
+ * Throws if the directory belongs to another kind of machine than `code`. A directory without a marker is accepted.
+ *
+ * A machine can change its kind from one version to the next. The code then has several kinds, and the directory may
+ * have several markers. One match is enough.
+ */
+export function checkKind(directory: string, fileNames: readonly string[], code: MachineCode): void {
+  const codeKinds = [...code.kinds.values()]
+  const markedKinds = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
+  if (markedKinds.length === 0 || markedKinds.some((kind) => codeKinds.includes(kind))) return
+
+  const newestKind = codeKinds.at(-1) ?? ''
+  const message = wrongKindMessage(directory, markedKinds.join(' or '), newestKind)
+  throw new HaltedAtStart({ code: 'incompatible', message })
+}
+
+/**
+ * Creates the marker. It needs no sync of its own. The next snapshot syncs the directory, so the marker is durable
+ * before that snapshot replaces any of the log.
+ */
+export function markKind({ disk, log }: Pick<Ports, 'disk' | 'log'>, kind: string): void {
+  const error = disk.write(prefix + kind, 0, new Uint8Array())
+  if (error !== undefined)
+    log.warn(`cannot create the file ${prefix}${kind}: will retry at the next start`, { error: error.message })
+}
