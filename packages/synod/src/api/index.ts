@@ -47,7 +47,7 @@ export type {
   StorageOptions,
   StorageProgress,
 } from '../machine/contract/storage.ts'
-export { versioned, type VersionedDefinition } from '../machine/versioned.ts'
+export { versioned, type VersionedDefinition } from '../machine/plain/versioned.ts'
 export type { DirectoryBackup } from '../replicate/backup/log-replay.ts'
 export type { DirectoryBackupOptions } from '../replicate/backup/recover.ts'
 export { backupFromDirectory, repairFromPeers, restoreFromBackup } from '../replicate/backup/offline.ts'

@@ -36,7 +36,7 @@ export type { Guard, Place } from './contract/guard.ts'
 export type { MachineObserver } from './contract/observer.ts'
 
 // Values, outcomes and errors
-export { canonicalText, plainText } from './plain/plain-value.ts'
+export { canonicalText, plainText } from './values/plain-value.ts'
 export { answerText, outcomeText } from './system/outcome-text.ts'
 export { sessionsMax } from './apply/sessions.ts'
 export type { Outcome, Thrown } from './values/outcome.ts'
@@ -79,7 +79,7 @@ export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecord
 export { forEachWrite, type Writes } from './runs/writes.ts'
 
 // Commands and queries that clients sign, with PBFT
-export { admit } from './signed/admission.ts'
+export { admit } from './signed/call-check.ts'
 export { readCommandBatch, readQueryBatch, type CommandBatch } from './signed/batch.ts'
 export { writeCommandBatch, writeQueryBatch, type BatchHead } from './signed/batch.ts'
 export { asThrowable, missingOutcome, outcomesLengthMax } from './signed/outcomes.ts'

@@ -13,7 +13,7 @@ import { JoinerHandshakes } from './joiner-handshakes.ts'
 import type { Joiners } from './joiners.ts'
 import { withAdvice, type Role } from './lost-directory.ts'
 import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../member/disk/directory.ts'
-import { waitOrThrow, type Task } from '../member/disk/task.ts'
+import { waitOrThrow, type Task } from '../member/base/task.ts'
 import { KnownDisks } from '../member/membership/known-disks.ts'
 
 /** The dependencies of `DirectoryAdmission`. */

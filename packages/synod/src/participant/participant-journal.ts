@@ -1,7 +1,7 @@
 import { DiskError, isError, type Codec, type Halt, type Ports } from '../core/index.ts'
 import { isSegmentFileName, segmentFileName, type Journal, type Scan } from '../journal/index.ts'
 import type { Admission } from './admission.ts'
-import { waitFor, waitOrThrow, type Task } from '../member/disk/task.ts'
+import { waitFor, waitOrThrow, type Task } from '../member/base/task.ts'
 
 // Reads a participant's journal at startup. A _participant_ is the small counterpart of a cluster member. It runs a
 // protocol that has no state machine or clients, such as single-decree Paxos or a blockchain.

@@ -5,7 +5,7 @@
  */
 import type { Tables } from '../machine/collections/table.ts'
 import { collections, reply, table, type StorageMachine } from '../machine/index.ts'
-import { versioned } from '../machine/versioned.ts'
+import { versioned } from '../machine/plain/versioned.ts'
 import { sqlite, type Database } from '../sqlite/index.ts'
 import { beginning, declarationsOf, withoutSource } from './ledger-commands.ts'
 import type { Access, Command, Edition, Entry } from './ledger-commands.ts'

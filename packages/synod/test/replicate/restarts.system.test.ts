@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { versioned } from '../../src/machine/versioned.ts'
+import { versioned } from '../../src/machine/plain/versioned.ts'
 import { hitCounter, HitCounterCluster } from '../fixtures/replicate/hit-counter-cluster.ts'
 
 // A member that restarts has the state that is in its directory, and is refused if it has lost that directory. The

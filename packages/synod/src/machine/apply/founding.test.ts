@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { commandWith, entryAt, standaloneMachine } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import type { Operation } from '../log/operations.ts'
 import type { ReplicatedMachine } from '../replicated-machine.ts'
-import { versioned } from '../versioned.ts'
+import { versioned } from '../plain/versioned.ts'
 
 // Goal: a cluster gets a founding only if it is new when it reaches level 3, and then keeps it. Method: apply log
 // entries to a machine without a member.

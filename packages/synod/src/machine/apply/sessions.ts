@@ -10,7 +10,7 @@
  */
 import type { NodeId } from '../../core/index.ts'
 import type { Outcome } from '../values/outcome.ts'
-import { isShortPlain } from '../plain/plain-value.ts'
+import { isShortPlain } from '../values/plain-value.ts'
 import { isShortValue } from '../values/values.ts'
 
 interface Session {

@@ -10,7 +10,7 @@ import type { CommandContext } from '../contract/command-context.ts'
 import { newestLevel, usualCommandRules } from '../log/levels.ts'
 import type { Operation, RunOperation } from '../log/operations.ts'
 import type { ReplicatedMachine } from '../replicated-machine.ts'
-import { versioned } from '../versioned.ts'
+import { versioned } from '../plain/versioned.ts'
 
 // Goal: wherever the stack overflows in a command, the interrupted step has no effect. That holds whether the command
 // is rejected, or catches the error and continues.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { bytesOf, context, install, openStorage, run } from '../../../test/fixtures/replicate/table-storage.ts'
-import { versioned } from '../versioned.ts'
+import { versioned } from '../plain/versioned.ts'
 import { collections } from './collections.ts'
 import { table } from './table.ts'
 

@@ -1,4 +1,4 @@
-import type { CheckedResult } from '../declared/checked-result.ts'
+import type { CheckedResult } from './checked-result.ts'
 
 // For a correct machine, `CheckedResult` is `unknown`, so the return type of `apply` below is just `Result`. For a
 // mistake, such as a misspelled field of the state, it is a type that no result has, and the compiler reports an error.

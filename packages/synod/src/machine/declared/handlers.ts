@@ -10,7 +10,7 @@
 import { recognizeInAllCopies, Rejected } from '../../core/index.ts'
 import type { MachineApi } from './api-types.ts'
 import type { Declarations } from './handler-types.ts'
-import { checkedRollout, runsEarly, type AnyRollout } from '../contract/rollout.ts'
+import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
 import type { CommandContext } from '../contract/command-context.ts'
 import { newestLevel } from '../log/levels.ts'
 import { buildHandlers, checkedSchema, plainEntriesOf, type Handler } from './handler-table.ts'

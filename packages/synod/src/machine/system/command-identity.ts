@@ -1,5 +1,5 @@
 import { encodeUtf8, sha256 } from '../../core/index.ts'
-import { canonicalText } from '../plain/plain-value.ts'
+import { canonicalText } from '../values/plain-value.ts'
 import { isRichText } from '../values/values.ts'
 import { hashOf } from './pages.ts'
 

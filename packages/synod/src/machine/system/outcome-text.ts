@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { isShortPlain } from '../plain/plain-value.ts'
+import { isShortPlain } from '../values/plain-value.ts'
 import type { Outcome } from '../values/outcome.ts'
 import { writtenAnswerMax } from '../apply/sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values/values.ts'

@@ -8,8 +8,8 @@
  * @module
  */
 import { Reply } from './reply.ts'
-import { isPlainAfter } from '../plain/plain-update.ts'
-import { NotPlain, plainText } from '../plain/plain-value.ts'
+import { isPlainAfter } from './plain-update.ts'
+import { NotPlain, plainText } from './plain-value.ts'
 
 /** The outline of an initial state: the names of its fields, `array`, or undefined if it is a primitive value. */
 export type Shape = readonly string[] | 'array' | undefined

@@ -1,6 +1,6 @@
 // oxlint-disable no-restricted-globals -- dates are stored values here, and the clock is not read
 import { isDirectInstance, isInstance, isPlainObject } from '../../core/index.ts'
-import { NotPlain } from '../plain/plain-value.ts'
+import { NotPlain } from './plain-value.ts'
 
 // Writes values that JSON cannot carry in a _tagged form_: JSON in which every array begins with a letter for its type.
 // The tags are `a` (array), `m` (Map), `s` (Set), `d` (Date), `n` (BigInt) and `b` (Uint8Array, in base64).

@@ -19,7 +19,7 @@
  */
 // oxlint-disable no-restricted-globals -- dates are stored values here, and the clock is not read
 import { isInstance, Malformed } from '../../core/index.ts'
-import { isShortPlain, NotPlain } from '../plain/plain-value.ts'
+import { isShortPlain, NotPlain } from './plain-value.ts'
 import { Encoder } from './value-encoder.ts'
 
 // Every supported platform has this, but this module is compiled without any platform's types.

@@ -29,7 +29,7 @@ import {
   type Halt,
   type NodeId,
 } from '../../core/index.ts'
-import { publishFile, removeIfPresent, runTask, waitOrThrow, type Task } from './task.ts'
+import { publishFile, removeIfPresent, runTask, waitOrThrow, type Task } from '../base/task.ts'
 import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
 
 /** Says whose directory this is. */

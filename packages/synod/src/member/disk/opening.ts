@@ -24,7 +24,7 @@ import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
-import { removeIfPresent, waitFor, waitOrThrow, type Task } from './task.ts'
+import { removeIfPresent, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
 import type { StoredWatermarks } from './watermark-file.ts'
 

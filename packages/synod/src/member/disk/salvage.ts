@@ -31,7 +31,7 @@ import type { MemberParts } from '../base/member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { Directory } from './directory.ts'
 import { lostRecords, restoreItem } from './opening.ts'
-import { runTask, waitFor, waitOrThrow, type Task } from './task.ts'
+import { runTask, waitFor, waitOrThrow, type Task } from '../base/task.ts'
 import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
 
 /** The files of a member that is not running, and what is needed to read them. */

@@ -1,6 +1,6 @@
 import type { Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import { syncTimeMax } from './sync-times.ts'
+import { syncTimeMax } from '../base/sync-times.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTimes'>
 

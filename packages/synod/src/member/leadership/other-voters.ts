@@ -1,5 +1,5 @@
 import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
-import { expectedSyncTime } from '../disk/sync-times.ts'
+import { expectedSyncTime } from '../base/sync-times.ts'
 import { conditions } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
 import type { MemberCore } from '../base/member-core.ts'

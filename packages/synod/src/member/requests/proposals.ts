@@ -11,7 +11,7 @@ import {
 } from '../../core/index.ts'
 import { Admission } from './admission.ts'
 import { FlightWindow, type Flight } from './flight-window.ts'
-import { ForwardedCommands } from './forwarded-commands.ts'
+import { ForwardedCommands } from './forwarded-batches.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { CommandTimings } from '../base/member-parts.ts'
 import { lengthBytes } from './operation-queue.ts'

@@ -7,7 +7,7 @@
 import type { Checksum, Codec, Disk, DiskError, Membership, SnapshotId, SnapshotSource } from '../../core/index.ts'
 import { Journal } from '../../journal/index.ts'
 import { Directory, writeIdentityFiles, type Identity } from '../disk/directory.ts'
-import { runTask } from '../disk/task.ts'
+import { runTask } from '../base/task.ts'
 import { SnapshotWriter } from './snapshot-file.ts'
 import { snapshotName } from './snapshot-files.ts'
 

@@ -1,6 +1,6 @@
 import { DiskError, Incompatible, isError, present } from '../../core/index.ts'
 import type { Index, Malformed, Milliseconds, Ports, SnapshotId } from '../../core/index.ts'
-import { publishFile, runTask } from '../disk/task.ts'
+import { publishFile, runTask } from '../base/task.ts'
 import type { MemberCore } from '../base/member-core.ts'
 import type { MemberOptions } from '../base/options.ts'
 import type { Timers } from '../base/timers.ts'

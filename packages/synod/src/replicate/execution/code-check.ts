@@ -18,7 +18,7 @@
 import { isInstance, Rejected } from '../../core/index.ts'
 import { decodeValue, encodeValue, isRichText } from '../../machine/index.ts'
 import type { CommandOperation, Handlers, InputSchema } from '../../machine/index.ts'
-import { NotPlain } from '../../machine/plain/plain-value.ts'
+import { NotPlain } from '../../machine/values/plain-value.ts'
 import { validated } from '../calls/validation.ts'
 import { fieldDroppedOnlyHere, fieldsNamedOnlyThere, fieldUseOf, type FieldUse } from './field-use.ts'
 import { withBuffers, withInvalidField } from './input-copies.ts'

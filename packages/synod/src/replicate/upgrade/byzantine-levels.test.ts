@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { adder, encoded, FilteredLog, votersWith } from '../../../test/fixtures/replicate/filtered-log.ts'
 import { bytesAt } from '../../../test/fixtures/replicate/standalone-machine.ts'
 import { MachineCode } from '../../machine/index.ts'
-import { versioned } from '../../machine/versioned.ts'
+import { versioned } from '../../machine/plain/versioned.ts'
 import { featuresOf } from './features.ts'
 import { versionsFeature } from './versions.ts'
 

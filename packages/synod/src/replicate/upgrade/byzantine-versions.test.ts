@@ -8,7 +8,7 @@ import {
   votersWith,
 } from '../../../test/fixtures/replicate/filtered-log.ts'
 import type { Membership } from '../../core/index.ts'
-import { versioned } from '../../machine/versioned.ts'
+import { versioned } from '../../machine/plain/versioned.ts'
 import { kindFeatures, versionsFeature } from './versions.ts'
 
 // The `ByzantineFilter` keeps a faulty member from halting the others with a version of the user's machine that they

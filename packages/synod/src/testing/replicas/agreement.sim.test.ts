@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { addLocalValue, sumWithLocalValue } from '../../../test/fixtures/replicate/diverging-sum.ts'
 import { expectedStop } from '../../../test/fixtures/replicate/expected-stop.ts'
-import { versioned } from '../../machine/versioned.ts'
+import { versioned } from '../../machine/plain/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Members compare checksums of their states, so they never differ silently: one that differs from the majority stops.

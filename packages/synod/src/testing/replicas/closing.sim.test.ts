@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { collections, table, type Machine } from '../../machine/index.ts'
-import { versioned } from '../../machine/versioned.ts'
+import { versioned } from '../../machine/plain/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: code that is deployed after `close` does not change the past. Method: the new code charges another price, so a

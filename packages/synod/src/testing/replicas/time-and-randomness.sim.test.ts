@@ -1,7 +1,7 @@
 import { getRandomValues, randomBytes, randomFillSync, randomInt, randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { collections, reply, table } from '../../machine/index.ts'
-import { versioned } from '../../machine/versioned.ts'
+import { versioned } from '../../machine/plain/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // All members see the same time and random values in a command, and one wrong clock does no lasting harm.

@@ -1,5 +1,5 @@
 import { generationOf, membersOf, Rejected, type Caller, type Membership } from '../../../core/index.ts'
-import { NotPlain } from '../../../machine/plain/plain-value.ts'
+import { NotPlain } from '../../../machine/values/plain-value.ts'
 import { readContact } from '../../../member/index.ts'
 import type { Admit, Calls, QueryStep } from '../../calls/calls.ts'
 import { nameIn } from '../../base/names.ts'

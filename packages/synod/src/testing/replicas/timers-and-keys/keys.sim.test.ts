@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { calm } from '../../../../test/fixtures/replicate/timer-machines.ts'
-import { versioned } from '../../../machine/versioned.ts'
+import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
 // A command that is repeated with the same _key_ takes effect only once, and returns its first result.

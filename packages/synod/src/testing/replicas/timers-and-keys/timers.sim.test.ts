@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { calm, hour, jobMachine } from '../../../../test/fixtures/replicate/timer-machines.ts'
 import type { CommandContext } from '../../../api/index.ts'
-import { versioned } from '../../../machine/versioned.ts'
+import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
 // Timers fire on time without burdening the cluster, and mistakes in them are reported.

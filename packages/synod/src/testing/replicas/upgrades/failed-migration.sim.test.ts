@@ -8,7 +8,7 @@ import {
   v1,
   type Log,
 } from '../../../../test/fixtures/replicate/item-versions.ts'
-import { versioned } from '../../../machine/versioned.ts'
+import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
 // A migration that throws is reported, and changes nothing.

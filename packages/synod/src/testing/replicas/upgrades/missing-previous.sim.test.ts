@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { closeAll, incompatibleError, oneMember } from '../../../../test/fixtures/replicate/appended-migration.ts'
 import { expectedStop } from '../../../../test/fixtures/replicate/expected-stop.ts'
 import { collections, table, type StorageMachine } from '../../../machine/index.ts'
-import { versioned } from '../../../machine/versioned.ts'
+import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
 // Only a SQLite machine has a list of migrations. Any other machine needs the option `previous`, its old code, to read

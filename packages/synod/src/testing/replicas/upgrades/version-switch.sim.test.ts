@@ -10,7 +10,7 @@ import {
   type Log,
 } from '../../../../test/fixtures/replicate/item-versions.ts'
 import { Rejected, Unknown } from '../../../core/index.ts'
-import { versioned } from '../../../machine/versioned.ts'
+import { versioned } from '../../../machine/plain/versioned.ts'
 import { simulateReplicas } from '../simulate-replicas.ts'
 
 // All members switch versions at one log index, and only once all voters can.

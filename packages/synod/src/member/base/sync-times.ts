@@ -1,5 +1,5 @@
 import type { EngineStatus, FaultModel, Milliseconds, NodeId } from '../../core/index.ts'
-import type { MemberOptions } from '../base/options.ts'
+import type { MemberOptions } from './options.ts'
 
 /** How slow one member's disk is. Any time below a tenth of the election timeout is fast, and is given as 0. */
 export interface SyncTime {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Rollout } from '../declared/handler-types.ts'
+import type { Rollout } from './handler-types.ts'
 
 /** The `rollout` option, whatever the machine's commands are. */
 export type AnyRollout = Rollout<Record<string, (state: never, input: unknown) => unknown>>

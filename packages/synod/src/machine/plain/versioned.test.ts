@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { spiedMachine, StorageLog } from '../../test/fixtures/replicate/storage-log.ts'
-import type { CommandContext } from './index.ts'
+import { spiedMachine, StorageLog } from '../../../test/fixtures/replicate/storage-log.ts'
+import type { CommandContext } from '../index.ts'
 import { versioned } from './versioned.ts'
 
 // Goal: a machine with versions gets a replicated time and random numbers, and never runs a state that it does not
