@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkContents } from '../src/cli/doctor/directory.ts'
 import { inspectDirectory } from '../src/cli/doctor/inspect-directory.ts'
-import { runHere, temporaryFolder } from './fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
 // Goal: a file that is short, missing or old is never used as if it were complete. Method: real members and files.
-// `checkContents` is the check that `synod doctor` makes on a data directory, and `runHere` runs a `synod` command.
+// `checkContents` is the check that `synod doctor` makes on a data directory.
 
 /** How long a member may take to stop gracefully. */
 const graceMs = 20_000
@@ -74,7 +74,9 @@ test('doctor, the offline backup and a single member all report a short or missi
     damage()
 
     expect(await findings(), name).toMatchObject([{ status: 'problem' }])
-    expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
+    expect(await runCommandInProcess(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({
+      code: 1,
+    })
     await expect(member.start()).rejects.toThrow(/this is the only member/)
   }
 })
@@ -94,7 +96,9 @@ test('doctor, the offline backup and the member all refuse the journal of anothe
   const cause = `${name} belongs to another data directory`
 
   expect(JSON.stringify(await checkContents(inspectDirectory(directory), 'raft'))).toContain(cause)
-  expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
+  expect(await runCommandInProcess(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({
+    code: 1,
+  })
   await expect(member.start()).rejects.toThrow(cause)
 })
 

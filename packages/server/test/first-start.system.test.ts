@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from './fixtures/ports.ts'
-import { run, runHere, synod, temporaryFolder } from './fixtures/processes.ts'
+import { run, runCommandInProcess, synod, temporaryFolder } from './fixtures/processes.ts'
 
-// A mistake in a member's first start leaves nothing behind that would prevent a corrected one. `run` and `runHere` run
-// a `synod` command to its end, and `synod` starts one in the background.
+// A mistake in a member's first start leaves nothing behind that would prevent a corrected one. `run` runs a `synod`
+// command to its end, and `synod` starts one in the background.
 
 describe('a first start', () => {
   test.each(['--listen-client-urls', '--listen-metrics-urls', '--listen-peer-urls'])(
@@ -65,6 +65,9 @@ describe('a first start', () => {
 
     expect(a.stderr).toContain('the settings were corrected before this member took part')
     const [, clients = ''] = await a.said(/serves clients on (http:[0-9.:/]+)/)
-    expect(await runHere(['put', 'key', 'value', '--endpoints', clients])).toMatchObject({ code: 0, stdout: 'OK\n' })
+    expect(await runCommandInProcess(['put', 'key', 'value', '--endpoints', clients])).toMatchObject({
+      code: 0,
+      stdout: 'OK\n',
+    })
   })
 })

@@ -6,8 +6,8 @@ import { Pbft } from 'synod/pbft'
 import { LyingPbft, MemberWorld, TallyCluster } from 'synod/testing'
 
 // Goal: the objects that Synod creates still have their released classes and member names, including deprecated ones.
-// Method: each test is a small program written against an earlier release, which must compile and run.
-// `TallyCluster` is a simulated cluster, and its `present(id)` returns a running member.
+// Method: each test is a small program written against an earlier release, which must compile and run. `TallyCluster`
+// is a simulated cluster.
 
 const nothing = (): void => undefined
 
@@ -37,6 +37,15 @@ test('worlds, journals and faulty replicas are instances of the exported classes
   expect(cluster).toBeInstanceOf(MemberWorld)
   expect(cluster.present('a').journal).toBeInstanceOf(Journal)
   expect(LyingPbft.prototype).toBeInstanceOf(Pbft)
+})
+
+test('`TallyCluster` has `agree`', () => {
+  const cluster = new TallyCluster()
+  cluster.startAll()
+  cluster.puts(1, 3)
+
+  expect(cluster.agree()).toBe(true)
+  expect(cluster.members.map((id) => cluster.machines.get(id)?.operations.length)).toEqual([3, 3, 3])
 })
 
 test('a subclass of `Member` may read `isStopping`', () => {

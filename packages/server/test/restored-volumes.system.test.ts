@@ -2,7 +2,7 @@ import { cpSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { StartOptions } from '../src/config/start-settings.ts'
-import { runHere } from './fixtures/processes.ts'
+import { runCommandInProcess } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 import type { RealMember } from './fixtures/real-cluster.ts'
 
@@ -70,7 +70,7 @@ async function waitForDoctorToSay(cluster: RealCluster, phrases: readonly string
   let report = ''
   await cluster.until(async () => {
     for (const member of members) await restartIfHalted(member)
-    const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
+    const { stdout } = await runCommandInProcess(['doctor', '--endpoints', members.map(({ url }) => url).join()])
     report = stdout
     return phrases.every((phrase) => report.includes(phrase))
   })
@@ -126,7 +126,7 @@ test('a member refuses the snapshot file of another cluster', async () => {
 })
 
 test('PBFT refuses the flag', async () => {
-  const { code, stderr } = await runHere(['start', '--engine', 'pbft', '--accept-reverted-majority'])
+  const { code, stderr } = await runCommandInProcess(['start', '--engine', 'pbft', '--accept-reverted-majority'])
 
   expect(code).toBe(2)
   expect(stderr).toContain('--accept-reverted-majority cannot be used with --engine pbft')

@@ -6,13 +6,13 @@ import { startServer } from '../src/member/server.ts'
 import { EtcdClient } from './fixtures/etcd-client.ts'
 import { configFor, silent } from './fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from './fixtures/ports.ts'
-import { runHere, temporaryFolder } from './fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 import { until } from './fixtures/until.ts'
 
 // Members that were restored from one snapshot file form a cluster. A member whose restore was forgotten is refused,
-// since two such members could decide without the restored state. `runHere` runs a `synod` command, and
-// `despiteSpawns` retries a start whose port is briefly held by a process that another test is spawning.
+// since two such members could decide without the restored state. `despiteSpawns` retries a start whose port is briefly
+// held by a process that another test is spawning.
 
 /** A snapshot that etcd has saved. Its key "changed" has version 2. */
 const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../testdata/snapshots/etcd-3.5.db.gz')))
@@ -37,7 +37,7 @@ async function planThreeMembers(file: string) {
 
   const restore = async (name: string, dataDir: string): Promise<void> => {
     const flags = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster]
-    const ended = await runHere(['snapshot', 'restore', file, ...flags, ...tokenFlag])
+    const ended = await runCommandInProcess(['snapshot', 'restore', file, ...flags, ...tokenFlag])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
   const warnings: string[] = []
@@ -98,7 +98,7 @@ test('a PBFT cluster starts from a restored state', async () => {
     const identity = ['--name', member.name, '--data-dir', member.directory]
     const peers = ['--initial-cluster', initialCluster, ...tokenFlag]
     const engine = ['--engine', 'pbft', '--signers-file', signersFile]
-    const ended = await runHere(['snapshot', 'restore', file, ...identity, ...peers, ...engine])
+    const ended = await runCommandInProcess(['snapshot', 'restore', file, ...identity, ...peers, ...engine])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
 

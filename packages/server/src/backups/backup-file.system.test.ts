@@ -2,18 +2,19 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { newFolder } from '../../test/fixtures/backups/backup-fixture.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 import { readSnapshot } from '../snapshots/read-snapshot.ts'
 import { StoreDatabase } from '../snapshots/store-database.ts'
 import { saveBackup, verifyBackup } from './backup-file.ts'
 
 // Goal: a backup file is a snapshot that can be restored, and damage to it is detected. `startedNode` gives a member's
-// API and store without a disk or peers, and `runHere` runs a `synod` command.
+// API and store without a disk or peers.
 
 test('a large backup can be restored, and verification notices a changed byte', async () => {
   const node = await startedNode()
-  for (const key of ['a', 'b', 'c']) await runHere(['put', key, 'v'.repeat(200_000), '--endpoints', node.url])
+  for (const key of ['a', 'b', 'c'])
+    await runCommandInProcess(['put', key, 'v'.repeat(200_000), '--endpoints', node.url])
   const path = join(newFolder(), 'backup.db')
   const { signal } = new AbortController()
 

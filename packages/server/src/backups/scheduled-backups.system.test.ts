@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { BackupFixture, hour, midnight } from '../../test/fixtures/backups/backup-fixture.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
 // Goal: backups are saved on schedule, and the right ones are kept, even if the clock jumps or the cluster loses data.
@@ -34,7 +34,7 @@ test('backups follow the interval across restarts, and only the oldest own files
 test('a cluster that has lost its data never deletes its earlier backups', async () => {
   const fixture = new BackupFixture(await startedNode())
   await fixture.checkAt(0)
-  await runHere(['put', 'k', 'v', '--endpoints', fixture.node.url])
+  await runCommandInProcess(['put', 'k', 'v', '--endpoints', fixture.node.url])
   await fixture.checkAt(hour)
 
   // A new node has the same cluster ID, but starts again at the first revision.
@@ -66,7 +66,7 @@ test('a backup from a clock that was behind outlasts those with older data', asy
   const fixture = new BackupFixture(await startedNode())
   await fixture.checkAt(10 * hour)
   // After this write, the backup at 00:00 has a higher revision than the one at 10:00.
-  await runHere(['put', 'k', 'v', '--endpoints', fixture.node.url])
+  await runCommandInProcess(['put', 'k', 'v', '--endpoints', fixture.node.url])
   await fixture.checkAt(0)
 
   expect(await fixture.checkAt(12 * hour)).toEqual(['0000', '1200'])

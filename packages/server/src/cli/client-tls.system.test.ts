@@ -2,13 +2,13 @@ import { expect, onTestFinished, test } from 'vitest'
 import { serve } from 'synod/internal/grpc'
 import { TestAuthority } from '../../test/fixtures/certificates.ts'
 import { silent } from '../../test/fixtures/one-node.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
 // Goal: a command explains why a TLS handshake failed. Its failure is "definite": it exits with 1, and does not call the
 // outcome unknown.
 //
-// `runHere` runs a `synod` command in this process, and `startedNode` gives a plaintext server.
+// `startedNode` gives a plaintext server.
 
 /** Starts a TLS server with a certificate from an unknown CA. It has no routes, since no test gets as far as a call. */
 async function startTlsServer(): Promise<string> {
@@ -29,7 +29,7 @@ async function startTlsServer(): Promise<string> {
 }
 
 test.each(['doctor', 'status'])("%s says that it has rejected the member's certificate", async (command) => {
-  const { code, stdout } = await runHere([command, '--endpoints', `https://${await startTlsServer()}`])
+  const { code, stdout } = await runCommandInProcess([command, '--endpoints', `https://${await startTlsServer()}`])
 
   expect(code).toBe(1)
   expect(stdout).toContain('this command does not trust it: its certificate was issued by an untrusted CA')
@@ -50,7 +50,7 @@ test('mixing plaintext and TLS gives an explanation and a definite failure', asy
 
   for (const { flags, message } of mismatches) {
     for (const command of [['put', 'a', '1'], ['get', 'a'], ['status']]) {
-      const { code, stdout, stderr } = await runHere([...command, ...flags])
+      const { code, stdout, stderr } = await runCommandInProcess([...command, ...flags])
       expect(code).toBe(1)
       expect(stdout + stderr).toContain(message)
       expect(stderr).not.toContain('unknown')
@@ -58,5 +58,7 @@ test('mixing plaintext and TLS gives an explanation and a definite failure', asy
   }
 
   // Another member may be asked instead.
-  expect(await runHere(['put', 'a', '1', '--endpoints', `${secure},${node.url}`])).toMatchObject({ code: 0 })
+  expect(await runCommandInProcess(['put', 'a', '1', '--endpoints', `${secure},${node.url}`])).toMatchObject({
+    code: 0,
+  })
 })

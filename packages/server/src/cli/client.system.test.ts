@@ -2,7 +2,7 @@ import { connect, createServer } from 'node:net'
 import type { AddressInfo, Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { OneNode } from '../../test/fixtures/one-node.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
 // Goal: a command that one member certainly did not execute is retried at the next. Method: run commands against two
@@ -10,8 +10,8 @@ import { startedNode } from '../../test/fixtures/started-node.ts'
 //
 // Exit code 1 is a "definite" failure: the write was not applied. An unknown outcome would say so, and exit with 3.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster: a test sets the fields of `replica` to simulate failures.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster: a test sets the fields
+// of `replica` to simulate failures.
 
 const unavailableMembers: { what: string; makeUnavailable: (node: OneNode) => void; message: string }[] = [
   {
@@ -38,11 +38,11 @@ test.each(unavailableMembers)(
     makeUnavailable(first)
     const both = ['--endpoints', `${first.url},${second.url}`]
 
-    expect(await runHere(['put', 'a', '1', ...both])).toMatchObject({ code: 0, stderr: '' })
-    expect(await runHere(['get', 'a', ...both])).toMatchObject({ code: 0, stdout: 'a\n1\n' })
-    expect(await runHere(['member', 'list', ...both])).toMatchObject({ code: 0, stderr: '' })
+    expect(await runCommandInProcess(['put', 'a', '1', ...both])).toMatchObject({ code: 0, stderr: '' })
+    expect(await runCommandInProcess(['get', 'a', ...both])).toMatchObject({ code: 0, stdout: 'a\n1\n' })
+    expect(await runCommandInProcess(['member', 'list', ...both])).toMatchObject({ code: 0, stderr: '' })
 
-    const alone = await runHere(['put', 'a', '1', '--endpoints', first.url])
+    const alone = await runCommandInProcess(['put', 'a', '1', '--endpoints', first.url])
     expect(alone).toMatchObject({ code: 1, stderr: expect.stringContaining(message) })
     expect(alone.stderr).not.toContain('unknown')
   },
@@ -52,7 +52,7 @@ test('an empty entry in --endpoints is reported', async () => {
   const { url } = await startedNode()
 
   for (const endpoints of [',', `${url},`])
-    expect(await runHere(['status', '--endpoints', endpoints])).toMatchObject({
+    expect(await runCommandInProcess(['status', '--endpoints', endpoints])).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('--endpoints: an entry is empty: expected http://host:port') as string,
     })
@@ -88,9 +88,9 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
     ['member', 'list'],
     ['move-leader', 'm1'],
   ])
-    expect(await runHere([...command, ...both]), command.join(' ')).toMatchObject({ code: 0, stderr: '' })
+    expect(await runCommandInProcess([...command, ...both]), command.join(' ')).toMatchObject({ code: 0, stderr: '' })
 
-  const alone = await runHere(['put', 'a', '1', '--endpoints', frozen, '--command-timeout', '300ms'])
+  const alone = await runCommandInProcess(['put', 'a', '1', '--endpoints', frozen, '--command-timeout', '300ms'])
   expect(alone).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('is unresponsive, so the request was not sent'),
@@ -107,7 +107,7 @@ test('a slow member is still used if no other one is ready sooner', async () => 
 
   const frozen = await rawServer()
 
-  const put = await runHere(['put', 'a', '1', '--endpoints', `${slow},${frozen}`])
+  const put = await runCommandInProcess(['put', 'a', '1', '--endpoints', `${slow},${frozen}`])
 
   expect(put).toMatchObject({ code: 0, stderr: '' })
   // An empty store has revision 1, so the write was applied exactly once.

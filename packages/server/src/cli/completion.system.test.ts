@@ -2,12 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { canUse } from '../../../../scripts/programs.ts'
 
 // Goal: Tab completes commands, flags and values. Method: run the scripts in each installed shell.
-//
-// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 /** For each shell, a program that prints the completions for its arguments, one per line. */
 const programs = {
@@ -25,7 +23,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
   test.runIf(canUse(shell))('completes commands, their flags, and values', async () => {
     using folder = temporaryFolder()
     const script = join(folder.path, 'script')
-    writeFileSync(script, (await runHere(['completion', shell])).stdout)
+    writeFileSync(script, (await runCommandInProcess(['completion', shell])).stdout)
     // Returns what the shell offers for the last of these words. An empty word means that Tab follows a space.
     const complete = (...words: readonly string[]): string[] => {
       // With -c, bash and zsh take the first argument as $0.
@@ -47,7 +45,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
 })
 
 test('an unknown shell is rejected with a list of the supported ones', async () => {
-  expect(await runHere(['completion', 'tcsh'])).toMatchObject({
+  expect(await runCommandInProcess(['completion', 'tcsh'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('bash, zsh, fish'),
   })

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../test/fixtures/ports.ts'
-import { run, runHere } from '../../test/fixtures/processes.ts'
+import { run, runCommandInProcess } from '../../test/fixtures/processes.ts'
 
-// Goal: a command connects to the endpoints that it was given, and names those that it cannot reach. `runHere` runs a
-// `synod` command in this process, and `run` in a process of its own.
+// Goal: a command connects to the endpoints that it was given, and names those that it cannot reach. `run` runs a
+// `synod` command in a process of its own.
 
 describe('endpoints', () => {
   test('environment variables apply, and flags override them', async () => {
@@ -27,7 +27,7 @@ describe('endpoints', () => {
       ['put', 'a', '1'],
       ['get', 'a'],
     ]) {
-      const { code, stderr } = await runHere([...args, '--endpoints', endpoints])
+      const { code, stderr } = await runCommandInProcess([...args, '--endpoints', endpoints])
       // Code 1 means that the request was certainly not applied. An unknown outcome has an exit code of its own.
       expect(code).toBe(1)
       expect(stderr).toContain(`http://${endpoints}`)

@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { run, runHere, synod } from '../../test/fixtures/processes.ts'
+import { run, runCommandInProcess, synod } from '../../test/fixtures/processes.ts'
 
-// Goal: the help is complete and fits a terminal. `runHere` runs a `synod` command in this process. `run` and `synod`
-// start a process for it.
+// Goal: the help is complete and fits a terminal. `run` and `synod` start the command as a process.
 
 function words(command: string): string[] {
   return command.split(' ').filter((word) => word !== '')
@@ -31,7 +30,7 @@ const groups = [
 async function allCommands(): Promise<string[]> {
   const found: string[] = []
   for (const group of groups) {
-    const { stdout } = await runHere([...words(group), '--help'])
+    const { stdout } = await runCommandInProcess([...words(group), '--help'])
     // The list of commands is between the options and the examples.
     const list = stdout.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
     // In that list, each command's name is indented by two spaces.
@@ -75,7 +74,7 @@ describe('help', () => {
 
   test('every command has an example, and no page is wider than a terminal', async () => {
     for (const command of [...groups, ...(await allCommands())]) {
-      const { code, stdout } = await runHere([...words(command), '--help'])
+      const { code, stdout } = await runCommandInProcess([...words(command), '--help'])
       expect(code, command).toBe(0)
       if (!groups.includes(command)) expect(stdout, command).toMatch(/Examples?:\n {2}.*synod/)
       expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([])
@@ -83,6 +82,6 @@ describe('help', () => {
   })
 
   test('the page of get names the exit code for a key that does not exist', async () => {
-    expect((await runHere(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
+    expect((await runCommandInProcess(['get', '--help'])).stdout).toContain('Exits with 4 if the key does not exist')
   })
 })

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { run, runHere } from '../../test/fixtures/processes.ts'
+import { run, runCommandInProcess } from '../../test/fixtures/processes.ts'
 
-// Goal: a wrong command line or environment is explained, with exit code 2. `runHere` runs a `synod` command in this
-// process, and `run` in a process of its own.
+// Goal: a wrong command line or environment is explained, with exit code 2. `run` runs a `synod` command in a process
+// of its own.
 
 describe('usage errors are explained, and nothing is executed', () => {
   const usageErrors: { name: string; args: string[]; env?: Record<string, string>; message: RegExp }[] = [
@@ -74,7 +74,7 @@ describe('usage errors are explained, and nothing is executed', () => {
   ]
   for (const { name, args, env, message } of usageErrors) {
     test(name, async () => {
-      const { code, stderr } = await runHere(args, env)
+      const { code, stderr } = await runCommandInProcess(args, env)
       expect(stderr).toMatch(message)
       expect(code).toBe(2)
     })

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../test/fixtures/ports.ts'
-import { main, run, runHere, Running, synod, temporaryFolder } from '../../test/fixtures/processes.ts'
+import { main, run, runCommandInProcess, Running, synod, temporaryFolder } from '../../test/fixtures/processes.ts'
 import type { Ended } from '../../test/fixtures/processes.ts'
 import { startMemberProcess } from '../../test/fixtures/start/member-process.ts'
 
 // Goal: the client commands work against a member process, and report failures correctly.
 //
-// `runHere` runs a `synod` command in this process, and `run` in a process of its own. `synod` starts a process, and
-// `said` waits until its output matches. `startMemberProcess` starts a cluster of one, and returns its client URL.
+// `run` runs a `synod` command in a process of its own. `synod` starts a process, and `said` waits until its output
+// matches. `startMemberProcess` starts a cluster of one, and returns its client URL.
 
 describe('what commands print about one member', () => {
   test('clients get the advertised address, and never the listening one', async () => {
@@ -18,7 +18,7 @@ describe('what commands print about one member', () => {
     // The member publishes its address shortly after its start. The listening address must never appear.
     let members = ''
     while (!members.includes('http://kv.example:2379')) {
-      members = (await runHere(['member', 'list', '--endpoints', url])).stdout
+      members = (await runCommandInProcess(['member', 'list', '--endpoints', url])).stdout
       expect(members).not.toContain(url)
     }
   })
@@ -40,7 +40,7 @@ describe('what commands print about one member', () => {
       expect(help).toMatchObject({ code: 1, stderr })
       // The put was applied, so it must not exit with 1, which means "not applied". 3 means "unknown".
       expect(put).toMatchObject({ code: 3, stderr })
-      expect((await runHere(['get', 'a', '--endpoints', url])).stdout).toContain('1')
+      expect((await runCommandInProcess(['get', 'a', '--endpoints', url])).stdout).toContain('1')
     },
   )
 
@@ -54,7 +54,12 @@ describe('what commands print about one member', () => {
     onTestFinished(() => server.kill())
     await server.said(/serves clients on/)
 
-    const { code, stdout, stderr } = await runHere(['status', '--cluster', '--endpoints', `127.0.0.1:${port + 2}`])
+    const { code, stdout, stderr } = await runCommandInProcess([
+      'status',
+      '--cluster',
+      '--endpoints',
+      `127.0.0.1:${port + 2}`,
+    ])
 
     expect(stdout + stderr).toMatch(/ does not respond: it has not published a client URL$/m)
     expect(code).toBe(1)
@@ -67,7 +72,7 @@ test('data written by the commands survives a restart', async () => {
   // A command that reads standard input needs a process of its own.
   const client = async (args: string[], stdin?: string): Promise<{ code: number | null; output: string }> => {
     const asked = [...args, '--endpoints', url]
-    const { code, stdout, stderr } = await (stdin === undefined ? runHere(asked) : run(asked, { stdin }))
+    const { code, stdout, stderr } = await (stdin === undefined ? runCommandInProcess(asked) : run(asked, { stdin }))
     return { code, output: stdout + stderr }
   }
 
@@ -105,7 +110,7 @@ test('data written by the commands survives a restart', async () => {
   server.signal('SIGTERM')
   expect((await server.ended()).code).toBe(0)
   const again = await startMemberProcess(folder.path)
-  expect((await runHere(['del', 'greeting', '--prev-kv', '--endpoints', again.url])).stdout).toBe(
+  expect((await runCommandInProcess(['del', 'greeting', '--prev-kv', '--endpoints', again.url])).stdout).toBe(
     '1\ngreeting\nhello\n',
   )
   again.server.signal('SIGINT')

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { exitCodes } from '../base/exit.ts'
 
 // Goal: in the container image, data is never silently kept in another place than the operator has configured. Method:
@@ -28,11 +28,11 @@ test("the image's directory is used unless a configuration file names another", 
   const restore = ['snapshot', 'restore', etcdSnapshot]
   const hasData = (directory: string): boolean => existsSync(join(directory, 'identity'))
 
-  await runHere([...restore, await configFlag(configured)], { SYNOD_DEFAULT_DATA_DIR: volume })
+  await runCommandInProcess([...restore, await configFlag(configured)], { SYNOD_DEFAULT_DATA_DIR: volume })
   expect(hasData(configured)).toBe(true)
   expect(hasData(volume)).toBe(false)
 
-  await runHere(restore, { SYNOD_DEFAULT_DATA_DIR: volume })
+  await runCommandInProcess(restore, { SYNOD_DEFAULT_DATA_DIR: volume })
   expect(hasData(configured)).toBe(true)
   expect(hasData(volume)).toBe(true)
 })
@@ -41,7 +41,7 @@ test("a member does not start empty while its data is in the image's directory",
   const environment = { SYNOD_DEFAULT_DATA_DIR: folderWith({ identity: '' }) }
 
   // `doctor` reads the settings as `start` does, but starts no member.
-  const { code, stderr } = await runHere(['doctor', await configFlag(folderWith({}))], environment)
+  const { code, stderr } = await runCommandInProcess(['doctor', await configFlag(folderWith({}))], environment)
 
   expect(code).toBe(exitCodes.usage)
   expect(stderr).toContain("has a member's data")
@@ -51,7 +51,7 @@ test('a variable that overrides the configuration file is reported', async () =>
   vi.stubEnv('SYNOD_DATA_DIR', folderWith({}))
   onTestFinished(() => void vi.unstubAllEnvs())
 
-  const { stdout } = await runHere(['doctor', await configFlag(folderWith({}))])
+  const { stdout } = await runCommandInProcess(['doctor', await configFlag(folderWith({}))])
 
   expect(stdout).toContain('SYNOD_DATA_DIR overrides data-dir')
 })

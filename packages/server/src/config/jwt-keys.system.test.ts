@@ -3,7 +3,7 @@ import type { KeyObject } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { Jwt } from '../users/jwt.ts'
 import { authSettingsOf, type AuthSettings } from './auth-settings.ts'
 import { UsageError } from '../base/exit.ts'
@@ -85,5 +85,8 @@ test('a missing key file is reported as unavailable', () => {
 
 test('doctor also reports an empty key file', async () => {
   const args = ['--data-dir', join(folder.path, 'data'), '--auth-token', authToken('HS256,priv-key=empty')]
-  expect(await runHere(['doctor', ...args])).toMatchObject({ code: 1, stdout: expect.stringContaining('is empty') })
+  expect(await runCommandInProcess(['doctor', ...args])).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('is empty'),
+  })
 })

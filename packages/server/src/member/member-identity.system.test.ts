@@ -2,12 +2,12 @@ import type { Halt } from 'synod/internal/core'
 import { expect, onTestFinished, test } from 'vitest'
 import { explainRemoval } from './member-identity.ts'
 import { configFor } from '../../test/fixtures/one-node.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { RealNode } from '../../test/fixtures/real-node.ts'
 
 // Goal: a member's identity survives changes to its flags, and a removed member that the operator has added again does
 // not exit as if all were well. Method: `RealNode` is the real one-member cluster of m1. `configFor` resolves a
-// member's settings, and `runHere` runs a `synod` command.
+// member's settings.
 
 test('a removed member says that another one was added in its place, and what to do', async () => {
   const node = await new RealNode().start()
@@ -29,7 +29,16 @@ test('a removed member says that another one was added in its place, and what to
   expect(await explained(formerId)).toBe(removed)
 
   // Another member is added at its address. The command prints the new ID as its second word.
-  const added = await runHere(['member', 'add', 'm2', '--peer-urls', peerUrl, '--learner', '--endpoints', node.url])
+  const added = await runCommandInProcess([
+    'member',
+    'add',
+    'm2',
+    '--peer-urls',
+    peerUrl,
+    '--learner',
+    '--endpoints',
+    node.url,
+  ])
   const [, id = ''] = added.stdout.split(' ')
   expect(await explained(formerId)).toMatchObject({
     code: 'incompatible',
@@ -56,7 +65,8 @@ test('a member keeps its peer URL when the --initial-* flags are removed', async
 
   await node.restart()
 
-  const list = async (): Promise<string> => (await runHere(['member', 'list', '--endpoints', node.url])).stdout
+  const list = async (): Promise<string> =>
+    (await runCommandInProcess(['member', 'list', '--endpoints', node.url])).stdout
   await expect.poll(list).toContain(advertiseClientUrls)
   expect(await list()).toContain(self.peerUrl)
 })

@@ -2,12 +2,12 @@ import { simpleMembership } from 'synod/internal/core'
 import { writeContact } from 'synod/internal/member'
 import { expect, test } from 'vitest'
 import { addVoters, startLoggedNode } from '../../test/fixtures/observe/logged-node.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 
 // The default log level reports changes to members, users and the store.
 //
 // `startLoggedNode` starts m1 as the leader of term 2, without real peers. A test changes `node.replica` directly, or
-// runs a `synod` command with `runHere`. `newLines` then lets the event log check for changes, and returns its output.
+// runs a `synod` command. `newLines` then lets the event log check for changes, and returns its output.
 
 test('leader and membership changes are logged once, with member names', async () => {
   const { node, newLines } = await startLoggedNode()
@@ -59,14 +59,15 @@ test('changes to users, roles and authentication are logged without passwords or
   ]
 
   for (const { command, line } of steps) {
-    await runHere([...command.split(' '), '--endpoints', node.url])
+    await runCommandInProcess([...command.split(' '), '--endpoints', node.url])
     expect(newLines()).toEqual([line])
   }
 })
 
 test('a compaction is logged', async () => {
   const { node, newLines } = await startLoggedNode()
-  for (const words of ['put k v', 'compaction 2']) await runHere([...words.split(' '), '--endpoints', node.url])
+  for (const words of ['put k v', 'compaction 2'])
+    await runCommandInProcess([...words.split(' '), '--endpoints', node.url])
   expect(newLines()).toEqual(['discarded the history before revision 2 (compaction)'])
 })
 

@@ -3,16 +3,16 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
-import { runHere, synod } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod } from '../../test/fixtures/processes.ts'
 import { NodeDisk } from 'synod/internal/runtime'
 
-// Neither an interrupted import nor a run of etcd leaves a data directory that is later misread.
-// `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
+// Neither an interrupted import nor a run of etcd leaves a data directory that is later misread. `folderWith` creates a
+// temporary folder with the given files.
 
 /** Imports a snapshot that etcd 3.7 has saved. */
-async function restore(directory: string): ReturnType<typeof runHere> {
+async function restore(directory: string): ReturnType<typeof runCommandInProcess> {
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
-  return runHere(['snapshot', 'restore', file, '--data-dir', directory])
+  return runCommandInProcess(['snapshot', 'restore', file, '--data-dir', directory])
 }
 
 /** The flags for a member that listens on free ports. */
@@ -61,8 +61,8 @@ test('start, doctor and another import all explain an import that was killed', a
   const explained = expect.stringMatching(/incomplete import.*delete the files in this directory/)
 
   expect(await restore(directory)).toMatchObject({ code: 2, stderr: explained })
-  expect(await runHere(['start', ...flags])).toMatchObject({ code: 2, stderr: explained })
-  expect(await runHere(['doctor', ...flags])).toMatchObject({ code: 1, stdout: explained })
+  expect(await runCommandInProcess(['start', ...flags])).toMatchObject({ code: 2, stderr: explained })
+  expect(await runCommandInProcess(['doctor', ...flags])).toMatchObject({ code: 1, stdout: explained })
 })
 
 test('an import leaves a file where etcd would create its directory', async () => {
@@ -72,9 +72,9 @@ test('an import leaves a file where etcd would create its directory', async () =
   expect(statSync(join(directory, 'member')).isFile()).toBe(true)
 
   // Synod's own commands do not mistake that file for etcd's data.
-  const doctor = await runHere(['doctor', '--data-dir', directory, ...(await listenFlags())])
+  const doctor = await runCommandInProcess(['doctor', '--data-dir', directory, ...(await listenFlags())])
   expect(doctor.stdout).not.toContain('etcd has')
-  const status = await runHere(['snapshot', 'status', directory])
+  const status = await runCommandInProcess(['snapshot', 'status', directory])
   expect(status.stderr).toContain('synod snapshot save --data-dir')
 })
 
@@ -97,5 +97,5 @@ test("start and doctor report that etcd has run in a member's directory", async 
   unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)
-  expect((await runHere(['doctor', ...flags])).stdout).toMatch(warning)
+  expect((await runCommandInProcess(['doctor', ...flags])).stdout).toMatch(warning)
 })

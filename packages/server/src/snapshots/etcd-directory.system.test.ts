@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { rangeOf, type Store } from 'synod/internal/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { etcdDirectory, folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { database, frameOf, restore, wal } from '../../test/fixtures/snapshots/killed-etcd.ts'
 import { readEtcdFiles } from './etcd-directory.ts'
 import { readSnapshot } from './read-snapshot.ts'
@@ -65,7 +65,7 @@ test('the directory may be named by its member directory or its database', async
 })
 
 test('snapshot status reports the writes that are only in the WAL', async () => {
-  const { stdout } = await runHere(['snapshot', 'status', etcdDirectory(database, wal), '--json'])
+  const { stdout } = await runCommandInProcess(['snapshot', 'status', etcdDirectory(database, wal), '--json'])
 
   expect(JSON.parse(stdout)).toMatchObject({ revision: 12, wal: { replayed: 12, term: 3 } })
 })

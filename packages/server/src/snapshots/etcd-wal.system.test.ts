@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { etcdDirectory, folderWith } from '../../test/fixtures/etcd-files.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 import { database, frameOf, restore, wal, wholeWal } from '../../test/fixtures/snapshots/killed-etcd.ts'
 import { encode } from '../proto/codec.ts'
 import { crc32c } from './etcd-wal-records.ts'
@@ -39,7 +39,7 @@ test.each([
   const directory = etcdDirectory(database, Buffer.concat([file, zeros]))
   const target = folderWith({})
 
-  const { code, stderr } = await runHere(['snapshot', 'restore', directory, '--data-dir', target])
+  const { code, stderr } = await runCommandInProcess(['snapshot', 'restore', directory, '--data-dir', target])
 
   expect(code).toBe(1)
   // The next line of the message has the advice.

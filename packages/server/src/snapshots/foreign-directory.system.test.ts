@@ -6,12 +6,11 @@ import { startServer } from '../member/server.ts'
 import { etcdDirectory, folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { configFor, silent } from '../../test/fixtures/one-node.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
-import { runHere } from '../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../test/fixtures/processes.ts'
 
 // Goal: another program's data is never served as an empty store, and the import that Synod suggests loses nothing.
 // Method: the files of etcd 3.5.30 with one key, a user and a lease, killed after it acknowledged a put of the key
-// "late" and before it committed that to its database.
-// `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
+// "late" and before it committed that to its database. `folderWith` creates a temporary folder with the given files.
 
 /** Creates a directory whose subdirectory `etcd` is etcd's data directory. */
 function withEtcd(): string {
@@ -19,10 +18,10 @@ function withEtcd(): string {
 }
 
 /** Runs `synod doctor` on the directory, and then the `snapshot restore` command that it suggests. */
-async function importFrom(directory: string, ...flags: string[]): ReturnType<typeof runHere> {
-  const { stdout } = await runHere(['doctor', '--data-dir', directory, ...flags])
+async function importFrom(directory: string, ...flags: string[]): ReturnType<typeof runCommandInProcess> {
+  const { stdout } = await runCommandInProcess(['doctor', '--data-dir', directory, ...flags])
   const [, words = ''] = /^ {2}synod (snapshot restore .*)$/m.exec(stdout) ?? []
-  return runHere(words.split(' '))
+  return runCommandInProcess(words.split(' '))
 }
 
 describe('etcd’s data directory', () => {
@@ -39,7 +38,7 @@ describe('etcd’s data directory', () => {
     // The data is also found from its parent, and from directories inside it.
     for (const below of ['etcd', '.', 'etcd/member', 'etcd/member/wal', 'etcd/member/new']) {
       const args = [...command.split(' '), ...portFlags, '--data-dir', join(parent, below)]
-      const { code, stderr } = await runHere(args)
+      const { code, stderr } = await runCommandInProcess(args)
       expect(code).toBe(2)
       expect(stderr).toContain(`snapshot restore ${parent}/etcd --data-dir`)
     }

@@ -11,7 +11,7 @@ import {
   oldClusterDirectories,
   stoppedClusterWithThreeKeys,
 } from '../fixtures/disaster-recovery/stopped-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 
 // A _forced start_, with `--force-new-cluster`, makes a surviving member the only member of a new cluster, and moves
 // the old cluster's files to a subdirectory. It must be safe to leave that flag on.
@@ -73,7 +73,7 @@ test('--force-new-cluster never splits the cluster if it is left on, and a secon
   // the addresses of both other members, and must not be misled by member 2's response.
   await cluster.member(2).start()
   const added = await cluster.plan()
-  await runHere(['member', 'add', added.name, '--peer-urls', added.peerUrl, '--endpoints', survivor.url])
+  await runCommandInProcess(['member', 'add', added.name, '--peer-urls', added.peerUrl, '--endpoints', survivor.url])
   await cluster.join(added)
   await createKey(cluster, { member: 3, name: 'e' })
 

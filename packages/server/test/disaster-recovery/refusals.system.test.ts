@@ -8,7 +8,7 @@ import {
   stoppedClusterWithThreeKeys,
   temporarySnapshotPath,
 } from '../fixtures/disaster-recovery/stopped-cluster.ts'
-import { runHere, type Ended } from '../fixtures/processes.ts'
+import { runCommandInProcess, type Ended } from '../fixtures/processes.ts'
 
 // There are two ways to recover from the data directory of one surviving member: `synod snapshot save --data-dir`, and
 // a _forced start_ with `--force-new-cluster`. Both refuse an unsuitable directory, and say why.
@@ -17,7 +17,7 @@ import { runHere, type Ended } from '../fixtures/processes.ts'
 
 /** Runs `synod snapshot save` on a data directory. */
 async function saveFrom(dataDir: string, ...extraFlags: string[]): Promise<Ended> {
-  return runHere(['snapshot', 'save', temporarySnapshotPath(), '--data-dir', dataDir, ...extraFlags])
+  return runCommandInProcess(['snapshot', 'save', temporarySnapshotPath(), '--data-dir', dataDir, ...extraFlags])
 }
 
 test('recovery refuses a directory that is in use, of another engine, incomplete or empty', async () => {

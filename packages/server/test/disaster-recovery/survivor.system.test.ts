@@ -9,7 +9,7 @@ import {
   stoppedClusterWithThreeKeys,
   temporarySnapshotPath,
 } from '../fixtures/disaster-recovery/stopped-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 import type { RealCluster } from '../fixtures/real-cluster.ts'
 import type { RealMember } from '../fixtures/real-cluster.ts'
 
@@ -31,9 +31,9 @@ async function recoverSurvivor(cluster: RealCluster): Promise<void> {
 
   // Its directory can be saved as a valid snapshot.
   const file = temporarySnapshotPath()
-  const saved = await runHere(['snapshot', 'save', file, '--data-dir', directory, '--json'])
+  const saved = await runCommandInProcess(['snapshot', 'save', file, '--data-dir', directory, '--json'])
   expect(JSON.parse(saved.stdout)).toMatchObject({ keys: 3, revision: 4, committedRevision: 4, damage: [] })
-  const status = await runHere(['snapshot', 'status', file, '--json'])
+  const status = await runCommandInProcess(['snapshot', 'status', file, '--json'])
   expect(JSON.parse(status.stdout)).toMatchObject({ keys: 3 })
 
   // After a forced start, it accepts writes again.
@@ -43,7 +43,7 @@ async function recoverSurvivor(cluster: RealCluster): Promise<void> {
 
   // The old cluster's files are kept, and are still readable.
   const [oldDirectory = ''] = oldClusterDirectories(survivor)
-  const savedOld = await runHere(['snapshot', 'save', file, '--data-dir', oldDirectory])
+  const savedOld = await runCommandInProcess(['snapshot', 'save', file, '--data-dir', oldDirectory])
   expect(savedOld.stdout).toMatch(/Recovered 3 keys at revision 4/)
 
   // The survivor can restart both with the flag and without it.
@@ -69,7 +69,7 @@ async function addVoter(
   const addCommand = ['member', 'add', added.name, '--peer-urls', added.peerUrl]
   const signers = signingFlags.signersFile === undefined ? [] : ['--signers-file', signingFlags.signersFile]
   const endpoints = ['--endpoints', existing.map(({ url }) => url).join(',')]
-  expect(await runHere([...addCommand, ...signers, ...endpoints])).toMatchObject({ code: 0 })
+  expect(await runCommandInProcess([...addCommand, ...signers, ...endpoints])).toMatchObject({ code: 0 })
 
   const initialCluster = [...existing, added].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
   await added.start({ initialCluster, initialClusterState: 'existing', ...signingFlags })

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { expectWritesAtEachMember, key, memberAfter, startCluster } from '../fixtures/engines/engine-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 
 // The server runs with `--engine multi-paxos`, and never mixes it with another engine. The members are real, and
 // numbered from 1. `cluster.ask(n, method, request)` calls etcd's API on member n, and a response with a `header` is a
-// success. `runHere` runs a `synod` command.
+// success.
 
 test('a Multi-Paxos cluster serves clients, reports its engine, and keeps it across restarts', async () => {
   const cluster = await startCluster(3, { engine: 'multi-paxos' })
@@ -14,9 +14,9 @@ test('a Multi-Paxos cluster serves clients, reports its engine, and keeps it acr
 
   // `synod status` names the engine, as text and as JSON.
   const endpoints = [1, 2, 3].map((number) => cluster.member(number).url).join(',')
-  const status = await runHere(['status', '--endpoints', endpoints])
+  const status = await runCommandInProcess(['status', '--endpoints', endpoints])
   expect(status.stdout).toMatch(/^Synod .* with multi-paxos, /m)
-  const { stdout } = await runHere(['status', '--json', '--endpoints', endpoints])
+  const { stdout } = await runCommandInProcess(['status', '--json', '--endpoints', endpoints])
   expect(JSON.parse(stdout)).toMatchObject({ endpoints: [1, 2, 3].map(() => ({ engine: 'multi-paxos' })) })
 
   // The other two members accept a write without the leader.
@@ -40,7 +40,15 @@ test("an added member starts only with its cluster's engine", async () => {
   // `plan` reserves a name and ports. `member add` prints the command that starts the member, with the engine.
   const added = await cluster.plan()
   const { name, peerUrl, directory } = added
-  const result = await runHere(['member', 'add', name, '--peer-urls', peerUrl, '--endpoints', cluster.member(1).url])
+  const result = await runCommandInProcess([
+    'member',
+    'add',
+    name,
+    '--peer-urls',
+    peerUrl,
+    '--endpoints',
+    cluster.member(1).url,
+  ])
   expect(result.stderr + result.stdout).toMatch(/synod start .*--engine=multi-paxos/)
 
   const initialCluster = `${name}=${peerUrl},m1=${cluster.member(1).peerUrl}`

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { present } from 'synod/internal/core'
 import { key, startCluster } from '../fixtures/engines/engine-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 import type { RealCluster, RealMember } from '../fixtures/real-cluster.ts'
 
 // A PBFT member whose journal is damaged is repaired by the others. The members are real, and numbered from 1.
@@ -47,7 +47,12 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
 
   // The repair has not rewritten the damaged record, so an audit of the journal still reports it.
   await damaged.stop()
-  const audited = await runHere(['audit', damaged.directory, '--signers-file', damaged.flags.signersFile ?? ''])
+  const audited = await runCommandInProcess([
+    'audit',
+    damaged.directory,
+    '--signers-file',
+    damaged.flags.signersFile ?? '',
+  ])
   expect(audited).toMatchObject({ code: 0, stderr: expect.stringMatching(/ has records that cannot be read/) })
 })
 

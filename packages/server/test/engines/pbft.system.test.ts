@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { present } from 'synod/internal/core'
 import { expectWritesAtEachMember, key, memberAfter, startCluster } from '../fixtures/engines/engine-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 
 // The server runs with `--engine pbft`, whose leader is called the primary. Each change of the primary begins a new
 // _view_. The members are real, and numbered from 1. `cluster.ask(n, method, request)` calls etcd's API on member n,
-// and a response with a `header` is a success. `runHere` runs a `synod` command. `key` is "k" in base64.
+// and a response with a `header` is a success. `key` is "k" in base64.
 
 test('a PBFT cluster serves clients, lets no member act alone, and survives the loss of its primary', async () => {
   const cluster = await startCluster(4, { engine: 'pbft' })
@@ -13,13 +13,13 @@ test('a PBFT cluster serves clients, lets no member act alone, and survives the 
 
   // `get --agree` compares the members' responses. The last write was "by 4".
   const endpoints = cluster.members.map(({ url }) => url).join(',')
-  const agreed = await runHere(['get', 'k', '--agree', '--endpoints', endpoints])
+  const agreed = await runCommandInProcess(['get', 'k', '--agree', '--endpoints', endpoints])
   expect(agreed).toEqual({ code: 0, stdout: 'k\nby 4\n', stderr: '4 of 4 endpoints agree\n' })
 
   // One member alone can neither add nor remove another.
   const added = await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: ['http://127.0.0.1:1'] })
   expect(added).toMatchObject({ error: { message: expect.stringMatching(/needs a public key of its own/) } })
-  const removed = await runHere(['member', 'remove', 'm4', '--endpoints', cluster.member(1).url])
+  const removed = await runCommandInProcess(['member', 'remove', 'm4', '--endpoints', cluster.member(1).url])
   expect(removed.stderr).toMatch(/names 1 of the members, and 3 of 4 must consent to this change/)
 
   // Leadership passes in the order of the members' IDs, so an attempt to skip a member is refused.
@@ -28,7 +28,7 @@ test('a PBFT cluster serves clients, lets no member act alone, and survives the 
   const primaryPosition = inTurn.indexOf(cluster.member(primary))
   const next = present(inTurn[(primaryPosition + 1) % 4], 'a next member')
   const afterNext = present(inTurn[(primaryPosition + 2) % 4], 'a member after the next')
-  const moved = await runHere(['move-leader', afterNext.name, '--endpoints', endpoints])
+  const moved = await runCommandInProcess(['move-leader', afterNext.name, '--endpoints', endpoints])
   // The message has the next member's ID, in hexadecimal with leading zeros, and its name.
   expect(moved.stderr).toMatch(new RegExp(`the next one is 0*${next.id.toString(16)} \\(${next.name}\\)`))
 
@@ -70,7 +70,7 @@ test('a member joins with the consent of the others and survives a restart, and 
   const keyFlagsOf = cluster.signingKeys()
   const keys = keyFlagsOf(added)
   const add = ['member', 'add', name, '--peer-urls', peerUrl, '--signers-file', keys.signersFile ?? '']
-  const result = await runHere([...add, ...endpoints])
+  const result = await runCommandInProcess([...add, ...endpoints])
   expect(result.stderr + result.stdout).toMatch(/--engine=pbft .*--signing-key-file=/)
 
   // It starts and accepts writes, also after a restart.
@@ -84,7 +84,7 @@ test('a member joins with the consent of the others and survives a restart, and 
   await cluster.until(canWrite)
 
   // Member 2 is removed and halts, and the others go on.
-  const removed = await runHere(['member', 'remove', 'm2', ...endpoints])
+  const removed = await runCommandInProcess(['member', 'remove', 'm2', ...endpoints])
   expect(removed, removed.stderr).toMatchObject({ code: 0, stdout: expect.stringMatching(/is removed/) })
   await cluster.until(async () => cluster.member(2).halted?.code === 'removed')
   await cluster.until(canWrite)

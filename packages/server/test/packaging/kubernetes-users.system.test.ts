@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { exitCodes } from '../../src/base/exit.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
 import { freePorts } from '../fixtures/ports.ts'
-import { runHere, synod, temporaryFolder } from '../fixtures/processes.ts'
+import { runCommandInProcess, synod, temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: `synod kubernetes users` sets up users and their permissions from a JSON description, which maps each user to
 // key prefixes and the access to them. Method: run it against a real member that identifies users by certificate.
@@ -14,7 +14,7 @@ test.each([
   { args: ['{"root": {}}', '--cert=root.crt'], message: /root cannot be limited/ },
   { args: ['{}'], message: /--cert is required/ },
 ])('kubernetes users refuses $args', async ({ args, message }) => {
-  const { code, stderr } = await runHere(['kubernetes', 'users', ...args])
+  const { code, stderr } = await runCommandInProcess(['kubernetes', 'users', ...args])
 
   expect(code).toBe(exitCodes.usage)
   expect(stderr).toMatch(message)
@@ -45,7 +45,7 @@ test('kubernetes users grants exactly the described permissions, and can be repe
   const runAs = async (user: string, ...args: string[]): Promise<number | null> => {
     const { cert, key } = pairOf(user)
     const connection = [`--endpoints=${url}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`]
-    return (await runHere([...args, ...connection, '--command-timeout=80s'])).code
+    return (await runCommandInProcess([...args, ...connection, '--command-timeout=80s'])).code
   }
   const putAs = async (user: string, key: string): Promise<number | null> => runAs(user, 'put', key, 'value')
   // The exit codes of a put.

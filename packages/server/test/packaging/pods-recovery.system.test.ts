@@ -8,7 +8,7 @@ import {
   waitingToJoin,
   waitUntilSettled,
 } from '../fixtures/packaging/pod-cluster.ts'
-import { run, runHere } from '../fixtures/processes.ts'
+import { run, runCommandInProcess } from '../fixtures/processes.ts'
 import { StatefulSet } from '../fixtures/stateful-set.ts'
 
 // Goal: pods that have lost their data or their quorum form a new cluster only when an operator asks for it. Method:
@@ -37,7 +37,7 @@ test('kubernetes restore changes nothing if the file is not a snapshot', async (
   const notASnapshot = import.meta.filename
   // The arguments of pod 0 begin with the two words `kubernetes start`.
   const podFlags = set.args(0).slice(2)
-  const { code, stderr } = await runHere(['kubernetes', 'restore', notASnapshot, ...podFlags])
+  const { code, stderr } = await runCommandInProcess(['kubernetes', 'restore', notASnapshot, ...podFlags])
 
   expect(code).toBe(1)
   expect(stderr).toMatch(/nothing was changed: .*pods-recovery\.system\.test\.ts/)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { exitCodes } from '../../src/base/exit.ts'
 import { expectStoredKeyAt, startCluster, waitingToJoin, waitUntilSettled } from '../fixtures/packaging/pod-cluster.ts'
-import { runHere } from '../fixtures/processes.ts'
+import { runCommandInProcess } from '../fixtures/processes.ts'
 import { StatefulSet } from '../fixtures/stateful-set.ts'
 
 // Goal: pods join and leave without member commands, and never return without their data under an old ID. Method:
@@ -75,7 +75,7 @@ test.each([
 ])('a pod refuses $flag', async ({ flag, message }) => {
   await using set = await new StatefulSet().listen()
   // `args(0)` is the command line with which pod 0 would start.
-  const { code, stderr } = await runHere([...set.args(0), flag])
+  const { code, stderr } = await runCommandInProcess([...set.args(0), flag])
 
   expect(code).toBe(exitCodes.usage)
   expect(stderr).toMatch(message)

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { writeArtefact } from 'synod/internal/simulator'
-import { run, runHere } from '../fixtures/processes.ts'
+import { run, runCommandInProcess } from '../fixtures/processes.ts'
 import {
   expectUsageError,
   newFolder,
@@ -13,7 +13,7 @@ import {
 } from '../fixtures/study/simulate-command.ts'
 
 // `synod simulate` checks its protocol, flags and files before it runs anything. `--artefact` names a replay file to
-// read, or with a campaign flag such as `--seeds`, one to write. `run` and `runHere` run a `synod` command.
+// read, or with a campaign flag such as `--seeds`, one to write. `run` runs a `synod` command.
 
 test('a module that would import another copy of the library is loaded with a warning', async () => {
   const directory = newFolder()
@@ -113,7 +113,7 @@ describe('invalid arguments are reported before anything is simulated', () => {
   ]
 
   for (const { name, args, message } of invalidInputs) {
-    test(name, async () => expectUsageError(await runHere(['simulate', ...args()]), message))
+    test(name, async () => expectUsageError(await runCommandInProcess(['simulate', ...args()]), message))
   }
 
   test('no campaign flag lets --artefact overwrite a replay file', async () => {
@@ -127,7 +127,7 @@ describe('invalid arguments are reported before anything is simulated', () => {
     ]
 
     for (const { flag, value } of campaigns) {
-      const ended = await runHere(['simulate', 'raft', flag, value, '--artefact', path])
+      const ended = await runCommandInProcess(['simulate', 'raft', flag, value, '--artefact', path])
       expectUsageError(
         ended,
         new RegExp(`raft\\.json already exists\\. With ${flag}, .* To replay the file, omit ${flag};`),

@@ -1,6 +1,6 @@
 import { test } from 'vitest'
 import { writeArtefact } from 'synod/internal/simulator'
-import { runHere, type Ended } from '../fixtures/processes.ts'
+import { runCommandInProcess, type Ended } from '../fixtures/processes.ts'
 import { expectUsageError, temporaryFile, timedOutRaftRun } from '../fixtures/study/simulate-command.ts'
 
 // A replay file may have been edited by hand, so `synod simulate --artefact` validates it, and names the wrong field.
@@ -103,7 +103,7 @@ const invalidEdits: { name: string; find: string | RegExp; replacement: string; 
 ]
 
 async function replayText(text: string): Promise<Ended> {
-  return runHere(['simulate', '--artefact', temporaryFile('x.json', text)])
+  return runCommandInProcess(['simulate', '--artefact', temporaryFile('x.json', text)])
 }
 
 for (const { name, find, replacement, message } of invalidEdits) {

@@ -1,10 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { run, runHere, synod } from '../fixtures/processes.ts'
+import { run, runCommandInProcess, synod } from '../fixtures/processes.ts'
 import { oneCrashScenario, scenarioFile } from '../fixtures/study/simulate-command.ts'
 
 // A campaign of `synod simulate` is a series of runs, one for each seed. These tests check which seeds it runs, when it
-// ends, and what it prints. `run` runs a `synod` command in a process of its own, and `runHere` in this process.
-// `synod` only starts the process.
+// ends, and what it prints. `run` runs a `synod` command in a process of its own. `synod` only starts the process.
 
 describe('a campaign', () => {
   test('runs until the requested hours have been simulated', async () => {
@@ -29,7 +28,7 @@ describe('a campaign', () => {
       '1',
     ]
 
-    const { stdout } = await runHere([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
+    const { stdout } = await runCommandInProcess([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
 
     // Each machine gets one seed. Machine 0 gets 101, so machine 3 gets 104.
     expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })
@@ -40,7 +39,7 @@ describe('a campaign', () => {
     { args: ['--seed-index', '3', '--seed-count', '2', '--seeds', '5'], cause: 'omit --seeds' },
     { args: ['--seed-index', '3000', '--seed-count', '1000000'], cause: 'beyond the last seed, 2147483647' },
   ])('rejects an invalid division among machines: $cause', async ({ args, cause }) => {
-    const { code, stderr } = await runHere(['simulate', ...args])
+    const { code, stderr } = await runCommandInProcess(['simulate', ...args])
 
     expect(stderr).toContain(cause)
     expect(code).toBe(2)

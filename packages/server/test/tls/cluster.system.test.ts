@@ -3,14 +3,13 @@ import type { X509Certificate } from 'node:crypto'
 import { copyFileSync, cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
-import { run, runHere, synod } from '../fixtures/processes.ts'
+import { run, runCommandInProcess, synod } from '../fixtures/processes.ts'
 import { canUse } from '../../../../scripts/programs.ts'
 import { clientFlags, grownNames, startCluster, type Cluster } from '../fixtures/tls/cluster-processes.ts'
 
 // Goal: the documented commands create, use, grow and renew a TLS cluster, without a restart and without logging a
-// secret. Method: one test, at the end of the file, takes a cluster of real processes through the phases below.
-// `runHere` runs a `synod` command in this process, `run` runs one in its own, and `synod` starts one in the
-// background.
+// secret. Method: one test, at the end of the file, takes a cluster of real processes through the phases below. `run`
+// runs a `synod` command in a process of its own, and `synod` starts one in the background.
 //
 // The cluster starts with the members a, b and c, and `grownNames` also has d. `cluster.reload()` makes the members load
 // their TLS files again. These folders are below `cluster.path`:
@@ -47,7 +46,7 @@ async function etcdctl(args: readonly string[]): Promise<{ readonly failed: bool
 
 /** Writes the secret to a key, by default as the cluster's first client. Returns the exit code. */
 async function put(cluster: Cluster, key: string, client = cluster.client): Promise<number | null> {
-  return (await runHere(['put', key, secret, `--endpoints=${cluster.endpoints}`, ...client])).code
+  return (await runCommandInProcess(['put', key, secret, `--endpoints=${cluster.endpoints}`, ...client])).code
 }
 
 async function expectClientsServed(cluster: Cluster): Promise<void> {
@@ -56,7 +55,8 @@ async function expectClientsServed(cluster: Cluster): Promise<void> {
 
   // Repeat until each member has published its client URLs.
   let status = { code: 1 as number | null, stdout: '' }
-  while (status.code !== 0) status = await runHere(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
+  while (status.code !== 0)
+    status = await runCommandInProcess(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
   expect(status.stdout.match(/https:\/\/127.0.0.1/g)).toHaveLength(3)
 
   // etcd's client uses another language and another TLS library.
@@ -76,10 +76,17 @@ async function expectClientsServed(cluster: Cluster): Promise<void> {
 
 /** Adds the member d, and starts it with the command that `synod member add` prints. */
 async function addFourthMember({ path, members, endpoints, client, port }: Cluster): Promise<void> {
-  await runHere(['certificates', 'create', `--directory=${path}/made`, '--members=d=127.0.0.1'])
+  await runCommandInProcess(['certificates', 'create', `--directory=${path}/made`, '--members=d=127.0.0.1'])
   cpSync(`${path}/made/members/d`, `${path}/certs/d`, { recursive: true })
   const peer = `https://127.0.0.1:${port('d') + 1}`
-  const added = await runHere(['member', 'add', 'd', `--peer-urls=${peer}`, `--endpoints=${endpoints}`, ...client])
+  const added = await runCommandInProcess([
+    'member',
+    'add',
+    'd',
+    `--peer-urls=${peer}`,
+    `--endpoints=${endpoints}`,
+    ...client,
+  ])
   const [, command = ''] = /npx synod (start .*)/.exec(added.stdout) ?? []
   expect(command).not.toContain('insecure')
   const flags = command.replaceAll("'", '').split(' ')
@@ -102,7 +109,7 @@ async function renewCertificates(cluster: Cluster): Promise<void> {
   const { path, port, reload } = cluster
   const before = await certificateAt(port('b'))
 
-  await runHere(['certificates', 'create', `--directory=${path}/made`, '--renew'])
+  await runCommandInProcess(['certificates', 'create', `--directory=${path}/made`, '--renew'])
   for (const name of grownNames) cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
   await reload()
 
@@ -116,7 +123,7 @@ async function rotateCa(cluster: Cluster): Promise<void> {
 
   // The folder `next` gets a new CA, with certificates for all members and for a client.
   const list = grownNames.map((name) => `${name}=127.0.0.1`).join(',')
-  await runHere(['certificates', 'create', `--directory=${path}/next`, `--members=${list}`])
+  await runCommandInProcess(['certificates', 'create', `--directory=${path}/next`, `--members=${list}`])
   const nextClient = clientFlags(`${path}/next`)
 
   // 1. The members trust both CAs.

@@ -1,11 +1,11 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../fixtures/ports.ts'
-import { run, runHere, synod, temporaryFolder } from '../fixtures/processes.ts'
+import { run, runCommandInProcess, synod, temporaryFolder } from '../fixtures/processes.ts'
 import { TestAuthority, writePair } from '../fixtures/certificates.ts'
 
-// Goal: commands explain mistakes in their TLS flags, and `cluster dev --tls` needs no setup. `runHere` runs a `synod`
-// command in this process, `run` runs one in its own, and `synod` starts one in the background.
+// Goal: commands explain mistakes in their TLS flags, and `cluster dev --tls` needs no setup. `run` runs a `synod`
+// command in a process of its own, and `synod` starts one in the background.
 
 test('a start with a certificate that cannot be used fails at once, names the flag, and formats nothing', async () => {
   using folder = temporaryFolder()
@@ -33,7 +33,8 @@ test('the client commands say what is wrong with their files and their URLs', as
   const pair = writePair(folder.path, 'a', authority.issue())
   const other = writePair(folder.path, 'b', authority.issue())
   writeFileSync(`${folder.path}/ca.crt`, authority.pem)
-  const failure = async (...args: string[]): Promise<string> => (await runHere(['get', 'a', ...args])).stderr
+  const failure = async (...args: string[]): Promise<string> =>
+    (await runCommandInProcess(['get', 'a', ...args])).stderr
 
   expect(await failure(`--cert=${pair.cert}`)).toContain('--cert is given without --key')
   expect(await failure(`--cacert=${folder.path}/none`)).toMatch(/--cacert .*none cannot be read: ENOENT/)
@@ -68,5 +69,5 @@ test('cluster dev --tls creates its certificates, and the commands that it print
   // The cluster that was created with --tls cannot be restarted without it.
   cluster.signal('SIGTERM')
   await cluster.ended()
-  expect((await runHere(['cluster', 'dev', ...layoutFlags])).stderr).toContain('--tls: start it with these')
+  expect((await runCommandInProcess(['cluster', 'dev', ...layoutFlags])).stderr).toContain('--tls: start it with these')
 })

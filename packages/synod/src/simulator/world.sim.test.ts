@@ -70,7 +70,7 @@ test('a reset also ends a second handshake that is still in flight', () => {
   //     20 ms   c starts the second handshake
   //    ~50 ms   the first completes, and the connection is reset at once
   //    ~70 ms   the response to the second arrives, and must not count as a new connection
-  const { links } = cluster.present('c').ports
+  const { links } = cluster.runningMember('c').ports
   const { contacts = {}, welcomedBy } = cluster.node('c')
   cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })
   for (let handshakes = 0; handshakes < 2; handshakes++) {
@@ -84,5 +84,5 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.run(1000)
 
   // a learns c's release from a handshake, and forgets it when the connection closes. So c must have connected again.
-  expect(cluster.present('a').core.links.releaseOf('c')).toBe('current')
+  expect(cluster.runningMember('a').core.links.releaseOf('c')).toBe('current')
 })

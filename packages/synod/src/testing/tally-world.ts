@@ -62,7 +62,7 @@ export class TallyWorld<
   /** Submits a number at a member. Returns its position in the tally, or the failure. */
   put(id: NodeId, value: number, timeout: number = timeoutMs): number | Failure | undefined {
     let response: number | Failure | undefined
-    this.present(id).submit(tallyOperation(value), {
+    this.runningMember(id).submit(tallyOperation(value), {
       applied: (position) => (response = position),
       failed: (error) => (response = error),
       readable: () => undefined,
@@ -85,7 +85,7 @@ export class TallyWorld<
   /** Reads the whole tally at a member. */
   read(id: NodeId): readonly number[] | Failure | undefined {
     let response: readonly number[] | Failure | undefined
-    this.present(id).read({
+    this.runningMember(id).read({
       applied: () => undefined,
       failed: (error) => (response = error),
       readable: (all) => (response = [...all]),
@@ -97,13 +97,13 @@ export class TallyWorld<
   /** Changes the membership, runs the world until the change completes, and returns the result. */
   change(at: NodeId, ...changes: MembershipChange[]): MembershipChanged | Failure | undefined {
     let response: MembershipChanged | Failure | undefined
-    this.present(at).change(changes, (outcome) => (response = outcome))
+    this.runningMember(at).change(changes, (outcome) => (response = outcome))
     this.run(timeoutMs, () => response !== undefined)
     return response
   }
 
-  /** Returns the node's member. Throws if it was killed or has never started. */
-  present(id: NodeId): Running {
+  /** @internal Returns the node's member. Throws if it was killed or has never started. */
+  runningMember(id: NodeId): Running {
     const member = this.member(id)
     if (member === undefined) throw new Error(`${id} is not running`)
     return member
@@ -133,8 +133,8 @@ export class TallyWorld<
     this.cut.clear()
   }
 
-  /** Runs until all members have the same tally. Returns false if they do not in time. */
-  agree(): boolean {
+  /** @internal Runs until all members have the same tally. Returns false if they do not in time. */
+  runUntilAgreed(): boolean {
     const tallies = (): (string | undefined)[] => this.members.map((id) => this.machines.get(id)?.operations.join())
     return this.run(timeoutMs, () => new Set(tallies()).size === 1)
   }

@@ -28,7 +28,7 @@ test('segments released before a restart stay released, and their files are reus
 
   cluster.startAll()
   const victim = present(cluster.followers()[0], 'the cluster has a follower')
-  const segments = (): RaftMember<TallyContext>['journal']['segments'] => cluster.present(victim).journal.segments
+  const segments = (): RaftMember<TallyContext>['journal']['segments'] => cluster.runningMember(victim).journal.segments
 
   let value = 0
   /** Writes one number after another until `isDone`, and fails if that takes more than 5,000 writes. */
@@ -48,7 +48,7 @@ test('segments released before a restart stay released, and their files are reus
   // Write until there have been five snapshots, and only two segments are in use. At least two more files are released.
   const snapshotIndexes = new Set<number>()
   putUntil(() => {
-    const index = cluster.present(victim).status.snapshot?.index
+    const index = cluster.runningMember(victim).status.snapshot?.index
     if (index !== undefined) snapshotIndexes.add(index)
     return snapshotIndexes.size >= 5 && segments().inUse.length === 2
   })
@@ -63,8 +63,8 @@ test('segments released before a restart stay released, and their files are reus
 
   // Up to the next snapshot, the journal needs no new file.
   const allocate = vi.spyOn(cluster.node(victim).disk, 'allocate')
-  const { snapshot } = cluster.present(victim).status
-  putUntil(() => cluster.present(victim).status.snapshot?.index !== snapshot?.index)
+  const { snapshot } = cluster.runningMember(victim).status
+  putUntil(() => cluster.runningMember(victim).status.snapshot?.index !== snapshot?.index)
 
   expect(allocate).not.toHaveBeenCalled()
   expect(countFiles()).toBe(filesBefore)

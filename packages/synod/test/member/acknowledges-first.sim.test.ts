@@ -7,8 +7,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // follower has a slow disk, and receives an entry that carries the previous one's commit index.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
 
 /**
  * Writes the numbers 1 and 2, and runs until a follower whose syncs take `syncTime` ms knows that the first is
@@ -22,7 +22,7 @@ function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; ap
   cluster.run(500)
 
   const [id = ''] = cluster.followers()
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const { lastIndex } = member.status
   cluster.node(id).disk.faults.syncTime = syncTime
 
@@ -37,10 +37,10 @@ test('a follower applies an entry once it has synced the next one', () => {
   const { cluster, id, applied } = afterTwoPuts(10)
   // The follower knows that 1 is committed, but does not apply it while it syncs 2.
   expect(applied()).toEqual([])
-  expect(cluster.present(id).disk.isSyncing).toBe(true)
+  expect(cluster.runningMember(id).disk.isSyncing).toBe(true)
 
   // Run until just after the end of the sync.
-  cluster.run(1000, () => !cluster.present(id).disk.isSyncing)
+  cluster.run(1000, () => !cluster.runningMember(id).disk.isSyncing)
   cluster.run(1)
 
   expect(applied()).toContain(1)
@@ -53,7 +53,7 @@ test('a follower whose disk hangs still applies decided entries, and answers its
   cluster.run(100)
 
   expect(applied()).toEqual([1, 2])
-  expect(cluster.present(id).disk.isSyncing).toBe(true)
+  expect(cluster.runningMember(id).disk.isSyncing).toBe(true)
 
   expect(cluster.put(id, 3, 100)).toBe(3)
 })

@@ -3,11 +3,11 @@ import type { NodeId } from '../../src/core/index.ts'
 import { electionTimeout, HealthCluster } from '../fixtures/health-cluster.ts'
 
 // Goal: a learner becomes a voter by itself only if it is healthy, and the new voters can commit. Method: whole members
-// on virtual disks and links. The members' health conditions are mocked. `cluster.present(id)` returns a running member,
-// whose `health.own.condition` is what it reports about itself. `blocked` means that it cannot apply entries.
+// on virtual disks and links. The members' health conditions are mocked. A member's `health.own.condition` is what it
+// reports about itself. `blocked` means that it cannot apply entries.
 
 function votersOf(cluster: HealthCluster): readonly NodeId[] {
-  return cluster.present(cluster.leaderId).status.membership.voters
+  return cluster.runningMember(cluster.leaderId).status.membership.voters
 }
 
 /** Adds `d` as a voter. It is a learner until the leader promotes it. */
@@ -24,7 +24,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a learner that stores entries but cannot apply them is promoted only once it can', () => {
     const cluster = new HealthCluster(engine)
     addVoter(cluster)
-    const condition = vi.spyOn(cluster.present('d').health.own, 'condition', 'get').mockReturnValue('blocked')
+    const condition = vi.spyOn(cluster.runningMember('d').health.own, 'condition', 'get').mockReturnValue('blocked')
 
     cluster.run(10 * electionTimeout)
     expect(votersOf(cluster)).not.toContain('d')
@@ -41,7 +41,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   ] as const)('if all followers are $condition, a healthy learner is promoted: $isPromoted', (given) => {
     const cluster = new HealthCluster(engine)
     for (const id of cluster.followers())
-      vi.spyOn(cluster.present(id).health.own, 'condition', 'get').mockReturnValue(given.condition)
+      vi.spyOn(cluster.runningMember(id).health.own, 'condition', 'get').mockReturnValue(given.condition)
 
     addVoter(cluster)
     cluster.run(10 * electionTimeout)

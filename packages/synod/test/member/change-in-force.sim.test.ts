@@ -7,8 +7,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // the instant of the acknowledgement, and then write.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
 
 type Outcome = Parameters<ChangeAnswer>[0]
 
@@ -28,7 +28,7 @@ function changeAndSwitchOff(
 ): Outcome | undefined {
   const outcomes: Outcome[] = []
   for (const id of askedMembers)
-    cluster.act(id, () => cluster.present(id).change(changes, (outcome) => outcomes.push(outcome)))
+    cluster.act(id, () => cluster.runningMember(id).change(changes, (outcome) => outcomes.push(outcome)))
   cluster.run(20_000, () => outcomes.length > 0)
 
   for (const id of switchedOff) cluster.powerCut(id)
@@ -131,7 +131,8 @@ test.each(['a', 'b', 'c', 'e'])(
 test('with pbft, the removed member acknowledges its own removal', () => {
   const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
   const removal = { type: 'remove', id: 'e' } as const
-  for (const id of ['a', 'b', 'c', 'd']) cluster.act(id, () => cluster.present(id).change([removal], () => undefined))
+  for (const id of ['a', 'b', 'c', 'd'])
+    cluster.act(id, () => cluster.runningMember(id).change([removal], () => undefined))
 
   expect(cluster.change('e', removal)).toHaveProperty('index')
 })

@@ -6,7 +6,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: in a PBFT cluster, a membership change that waits for the other members' consent does not lose its response
 // when the member ends. Method: only member b consents, and is then stopped or halted after the given time.
 //
-// `present(id)` returns a running member, `act(id, action)` runs an action in its process, and `run(ms)` lets time pass.
+// `act(id, action)` runs an action in a member's process, and `run(ms)` lets time pass.
 
 type Consenting = Member<unknown, unknown, TallyContext>
 
@@ -22,7 +22,7 @@ test.each([
   for (const id of cluster.members) cluster.start(id)
   cluster.run(1000)
 
-  const member = cluster.present('b')
+  const member = cluster.runningMember('b')
   const answer = vi.fn<ChangeAnswer>()
   // Requesting the change is b's consent. The `contact` would have e's addresses, but e is never started.
   cluster.act('b', () => member.change([{ type: 'addVoter', id: 'e', contact: '{"v":1}' }], answer))

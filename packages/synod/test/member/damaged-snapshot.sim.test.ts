@@ -5,8 +5,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // A damaged snapshot file is replaced, both on a leader that must send it and on a follower that must load it.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 /** The bytes of a snapshot file that the tests damage. */
 const damaged = { offset: 60, bytes: 8 }
@@ -27,13 +27,13 @@ test.each<{ damage: string; inflict: (disk: VirtualDisk, name: string) => void }
   // The leader discards entries that one follower lacks, so that follower will need the snapshot.
   cluster.isolate(lagging)
   let lastValue = 0
-  while (cluster.present(leader).status.compacted < discardedEntries) {
+  while (cluster.runningMember(leader).status.compacted < discardedEntries) {
     lastValue++
     cluster.putsAt(leader, lastValue, lastValue)
   }
 
   // From now on, nothing can be committed without the lagging follower.
-  const { snapshot } = cluster.present(leader).status
+  const { snapshot } = cluster.runningMember(leader).status
   inflict(cluster.node(leader).disk, `snapshot-${snapshot?.index}-${snapshot?.term}`)
   cluster.heal()
   cluster.isolate(away)
@@ -47,14 +47,14 @@ test('a member that restarts during its repair fetches a snapshot again, althoug
   const cluster = new TallyCluster()
   cluster.startAll()
   const [follower = 'b'] = cluster.followers()
-  const leader = cluster.present(cluster.leader() ?? 'a')
+  const leader = cluster.runningMember(cluster.leader() ?? 'a')
 
   // The follower catches up from the leader's snapshot, so both have a file of the same name.
   cluster.isolate(follower)
   for (let value = 1; leader.status.compacted < discardedEntries; value++) cluster.puts(value, value)
   cluster.heal()
   cluster.run(1000)
-  const { snapshot } = cluster.present(follower).status
+  const { snapshot } = cluster.runningMember(follower).status
   expect(leader.status.snapshot?.index).toBe(snapshot?.index)
 
   // It starts with a damaged copy of that file, and restarts before any peer could repair it.
@@ -69,5 +69,5 @@ test('a member that restarts during its repair fetches a snapshot again, althoug
   cluster.run(5000)
 
   expect(cluster.node(follower).halted).toBeUndefined()
-  expect(cluster.present(follower).status.repairing).toBe(false)
+  expect(cluster.runningMember(follower).status.repairing).toBe(false)
 })

@@ -12,8 +12,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Method: with each engine, all members lose power at the instant of a response.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
 
 const nothing = (): void => undefined
 
@@ -23,7 +23,7 @@ const nothing = (): void => undefined
  */
 function putDurably(cluster: TallyCluster, id: NodeId, whenApplied: () => void = nothing): (Unknown | undefined)[] {
   const outcomes: (Unknown | undefined)[] = []
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const applied = (): void => {
     whenApplied()
     member.recordCommitIndex((failure) => outcomes.push(failure))
@@ -59,7 +59,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
 
     expect(outcomes).toEqual([undefined])
     expect(cluster.machines.get(id)?.operations).toEqual([1, 7])
-    expect(engines[engine].undecided(cluster.present(id).engine.state)).toEqual([])
+    expect(engines[engine].undecided(cluster.runningMember(id).engine.state)).toEqual([])
   })
 
   test('a commit that was not recorded is among the undecided commands after a restart', () => {
@@ -69,7 +69,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     restartAlone(cluster, id)
 
     expect(cluster.machines.get(id)?.operations).toEqual([1])
-    expect(engines[engine].undecided(cluster.present(id).engine.state)).toMatchObject([{ origin: id }])
+    expect(engines[engine].undecided(cluster.runningMember(id).engine.state)).toMatchObject([{ origin: id }])
   })
 })
 
@@ -77,7 +77,7 @@ test('the outcome is unknown if the disk does not take the commit index in time'
   const cluster = new TallyCluster()
   cluster.startAll()
   const [id = ''] = cluster.followers()
-  const { space } = cluster.present(id).disk
+  const { space } = cluster.runningMember(id).disk
 
   // The disk fills up just as the operation is applied.
   const outcomes = putDurably(cluster, id, () => Object.defineProperty(space, 'hasSpaceHere', { value: false }))
@@ -89,7 +89,7 @@ test('the outcome is unknown if the disk does not take the commit index in time'
 test('the outcome is unknown if the member halts before the commit index is durable', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
   const outcomes: (Unknown | undefined)[] = []
 
   cluster.act('a', () => {

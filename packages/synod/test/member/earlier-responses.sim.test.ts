@@ -14,8 +14,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 //   each run begins at a random point in its epoch.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const nothing = (): void => undefined
 
@@ -30,7 +29,7 @@ function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
 
 /** Records the frames that a member receives from now on. Returns a function that delivers them to its latest run. */
 function recordFrames(cluster: TallyCluster, id: NodeId): () => void {
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const arrived = member.arrived.bind(member)
   const frames: Parameters<typeof arrived>[] = []
   member.arrived = (from, frame, version) => {
@@ -39,7 +38,7 @@ function recordFrames(cluster: TallyCluster, id: NodeId): () => void {
   }
 
   return () => {
-    for (const frame of frames) cluster.act(id, () => cluster.present(id).arrived(...frame))
+    for (const frame of frames) cluster.act(id, () => cluster.runningMember(id).arrived(...frame))
     cluster.run(5)
   }
 }
@@ -47,7 +46,7 @@ function recordFrames(cluster: TallyCluster, id: NodeId): () => void {
 /** Starts a read, a write and a membership change that is refused. Returns the names of those that have completed. */
 function startRequests(cluster: TallyCluster, id: NodeId): string[] {
   const completed: string[] = []
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const context = { applied: () => completed.push('write'), readable: () => completed.push('read'), failed: nothing }
 
   cluster.act(id, () => {
@@ -74,18 +73,18 @@ function restart(cluster: TallyCluster, id: NodeId, meanwhile: () => void = noth
  * they last saw it (its _watermark_). Here they tell it nothing, like an earlier release.
  */
 function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
-  for (const peer of cluster.members) vi.spyOn(cluster.present(peer), 'lastSeen').mockReturnValue(undefined)
+  for (const peer of cluster.members) vi.spyOn(cluster.runningMember(peer), 'lastSeen').mockReturnValue(undefined)
   restart(cluster, id, revert)
 }
 
 /** Waits until the member follows a leader, and then drops everything that it sends. */
 function silence(cluster: TallyCluster, id: NodeId): void {
   const follows = (): boolean =>
-    cluster.present(id).phase === 'running' && cluster.present(id).status.leader !== undefined
+    cluster.runningMember(id).phase === 'running' && cluster.runningMember(id).status.leader !== undefined
   expect(cluster.run(2000, follows)).toBe(true)
 
   // `transmit` reports success, but sends nothing.
-  vi.spyOn(cluster.present(id).core, 'transmit').mockReturnValue(true)
+  vi.spyOn(cluster.runningMember(id).core, 'transmit').mockReturnValue(true)
 }
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {

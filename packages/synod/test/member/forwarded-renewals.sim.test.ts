@@ -10,7 +10,7 @@ import { startLeaseCluster } from '../fixtures/member/lease-cluster.ts'
 function startCluster(engine?: EngineName, nodes?: readonly NodeId[]) {
   const { cluster, follower, leader } = startLeaseCluster(engine, nodes)
   const confirmations: boolean[] = []
-  cluster.present(leader).renewalLink.renewer = ({ lease, isConfirmed }, respond) => {
+  cluster.runningMember(leader).renewalLink.renewer = ({ lease, isConfirmed }, respond) => {
     confirmations.push(isConfirmed)
     respond(Number(lease))
   }
@@ -18,7 +18,7 @@ function startCluster(engine?: EngineName, nodes?: readonly NodeId[]) {
   /** Returns the list to which the responses are added. */
   const forward = (lease: bigint): unknown[] => {
     const responses: unknown[] = []
-    cluster.present(follower).renewalLink.forward(lease, {}, (response) => responses.push(response))
+    cluster.runningMember(follower).renewalLink.forward(lease, {}, (response) => responses.push(response))
     cluster.run(50)
     return responses
   }
@@ -44,10 +44,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
 test('pitfall G5: a follower in a later term does not confirm the leader', () => {
   const { cluster, follower, leader, confirmations } = startCluster()
-  const term = cluster.present(leader).status.term + 1
+  const term = cluster.runningMember(leader).status.term + 1
 
   const renewal = { type: 'leaseRenewal', term, id: 1, lease: 5n, confirms: true, credentials: {} } as const
-  cluster.present(follower).core.transmit(leader, renewal)
+  cluster.runningMember(follower).core.transmit(leader, renewal)
   cluster.run(50)
 
   expect(confirmations).toEqual([false])
@@ -55,7 +55,7 @@ test('pitfall G5: a follower in a later term does not confirm the leader', () =>
 
 test('pitfall G5: a follower that repairs its journal does not confirm the leader', () => {
   const { cluster, follower, confirmations, forward } = startCluster()
-  vi.spyOn(cluster.present(follower).status, 'repairing', 'get').mockReturnValue(true)
+  vi.spyOn(cluster.runningMember(follower).status, 'repairing', 'get').mockReturnValue(true)
 
   forward(5n)
 
@@ -65,7 +65,7 @@ test('pitfall G5: a follower that repairs its journal does not confirm the leade
 test('pitfall G5: a leader that has not applied a committed entry is not confirmed', () => {
   const { cluster, leader, confirmations, forward } = startCluster()
   // Both methods always report that more steps remain, so the leader never finishes applying the next entry.
-  Object.assign(cluster.present(leader).machine, { applyInSteps: () => true, proceed: () => true })
+  Object.assign(cluster.runningMember(leader).machine, { applyInSteps: () => true, proceed: () => true })
   cluster.put(leader, 1, 100)
 
   forward(5n)
@@ -75,12 +75,12 @@ test('pitfall G5: a leader that has not applied a committed entry is not confirm
 
 test('a renewal without a response times out, or is declined when the leader changes', () => {
   const { cluster, leader, forward } = startCluster()
-  cluster.present(leader).renewalLink.renewer = () => {}
+  cluster.runningMember(leader).renewalLink.renewer = () => {}
 
   const lost = forward(5n)
   cluster.run(60_000)
   const orphaned = forward(6n)
-  cluster.present(leader).transfer()
+  cluster.runningMember(leader).transfer()
   cluster.run(100)
 
   expect(lost).toEqual(['timed-out'])

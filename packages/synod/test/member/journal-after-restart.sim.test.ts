@@ -9,9 +9,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // term.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `run(ms, condition?)` lets time pass, and stops early once the condition
-// holds. `agree()` runs until all members have the same state. A `BackgroundClient` submits numbers without waiting for
-// their outcomes.
+// `run(ms, condition?)` lets time pass, and stops early once the condition holds. A `BackgroundClient` submits numbers
+// without waiting for their outcomes.
 
 /** Starts a cluster whose disks may become slow while it runs. A sync time of undefined makes a disk fast again. */
 function clusterOfSlowDisks(): {
@@ -45,16 +44,16 @@ describe('after a restart', () => {
       cluster.run(110)
 
       // A leadership transfer starts a new term while those records wait. The next segment's head has the new term.
-      cluster.present(cluster.leader() ?? 'a').transfer()
+      cluster.runningMember(cluster.leader() ?? 'a').transfer()
       cluster.run(300)
 
       setSyncTime(slow, undefined)
       cluster.run(500)
       restartAndRun(cluster, slow)
-      expect(cluster.present(slow).phase).toBe('running')
+      expect(cluster.runningMember(slow).phase).toBe('running')
     }
 
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 
   it('a command is intact if its operations were requeued while it waited for the disk', () => {
@@ -70,7 +69,7 @@ describe('after a restart', () => {
     client.submit(old, 100)
     cluster.run(5)
     client.submit(old, 101)
-    cluster.run(700, () => cluster.members.some((id) => id !== old && cluster.present(id).status.leading))
+    cluster.run(700, () => cluster.members.some((id) => id !== old && cluster.runningMember(id).status.leading))
     cluster.run(60)
 
     // The old leader learns from the new one that both commands are lost. It queues their operations again, and the
@@ -91,7 +90,7 @@ describe('after a restart', () => {
     expect(errorsLoggedBy(cluster, old)).toEqual([])
     // The two requeued values, and the six later ones.
     expect(client.outcomes.size).toBe(8)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(client.valuesAcknowledgedAtWrongPosition(old)).toEqual([])
   })
 })

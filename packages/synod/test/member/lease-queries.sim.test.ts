@@ -16,11 +16,11 @@ describe.each<[string, EngineName]>([
 ])('%s', (_, engine) => {
   test('the leader of three responds without a read and without writing to the log', () => {
     const { cluster, leader, renew } = startLeaseCluster(engine)
-    const { lastIndex } = cluster.present(leader).status
+    const { lastIndex } = cluster.runningMember(leader).status
 
     expect(renew({ lease: 5n, followsRead: false })).toEqual([5])
     expect(renew({ lease: 6n, followsRead: true })).toEqual([6])
-    expect(cluster.present(leader).status.lastIndex).toBe(lastIndex)
+    expect(cluster.runningMember(leader).status.lastIndex).toBe(lastIndex)
   })
 
   test('pitfall G5: two of five members are not a quorum, so a query must follow a read', () => {
@@ -37,7 +37,7 @@ describe.each<[string, EngineName]>([
 
 test('pitfall G5: a deposed leader declines a query from a later term', () => {
   const { cluster, receivedQueries, leader, sendUnchecked } = startLeaseCluster()
-  const laterTerm = cluster.present(leader).status.term + 1
+  const laterTerm = cluster.runningMember(leader).status.term + 1
 
   for (const followsRead of [false, true]) sendUnchecked({ followsRead, term: laterTerm })
 
@@ -46,7 +46,7 @@ test('pitfall G5: a deposed leader declines a query from a later term', () => {
 
 test('pitfall G5: a leader declines while it has not applied a committed entry', () => {
   const { cluster, leader, renew } = startLeaseCluster()
-  const member = cluster.present(leader)
+  const member = cluster.runningMember(leader)
   // Both methods always report that more steps remain, so the leader never finishes applying the next entry.
   Object.assign(member.machine, { applyInSteps: () => true, proceed: () => true })
   cluster.put(leader, 1, 100)
@@ -57,7 +57,7 @@ test('pitfall G5: a leader declines while it has not applied a committed entry',
 
 test('pitfall G5: a member that repairs its journal does not confirm the leader', () => {
   const { cluster, follower, renew } = startLeaseCluster()
-  vi.spyOn(cluster.present(follower).status, 'repairing', 'get').mockReturnValue(true)
+  vi.spyOn(cluster.runningMember(follower).status, 'repairing', 'get').mockReturnValue(true)
 
   expect(renew({ lease: 5n, followsRead: false })).toBe('not sent')
   expect(renew({ lease: 6n, followsRead: true })).toEqual([6])

@@ -7,14 +7,13 @@ import { startLeaseCluster } from '../fixtures/member/lease-cluster.ts'
 // `renew` sends a query from a follower, and returns the list to which its responses are added. Here the leader
 // responds with the lease's ID in place of the remaining seconds. A response of undefined means that it was given up.
 //
-// `cluster.present(id)` returns a running member, and `cluster.run` takes milliseconds. A query must prove that the
-// leader is still current. `followsRead` says that its sender has done so with a linearizable read. Without that, the
-// sender and the leader together must be a quorum.
+// `cluster.run` takes milliseconds. A query must prove that the leader is still current. `followsRead` says that its
+// sender has done so with a linearizable read. Without that, the sender and the leader together must be a quorum.
 
 test('a renewal that the leader records first gets one response, after the record', () => {
   // The leader must sometimes write a renewal to its log before it responds. The test holds up that write.
   const { cluster, leader, renew } = startLeaseCluster()
-  const { leaseQueries } = cluster.present(leader)
+  const { leaseQueries } = cluster.runningMember(leader)
   const waiting: ((seconds: number) => void)[] = []
   // `responder` declines the query, so it goes to `recorder`. That accepts it, and keeps the callback that responds.
   leaseQueries.responder = () => undefined
@@ -35,7 +34,7 @@ test('a renewal that the leader records first gets one response, after the recor
 test('a query without a response is given up after the retry interval, or when the leader changes', () => {
   const { cluster, leader, renew } = startLeaseCluster()
   // The leader ignores all queries.
-  cluster.present(leader).leaseQueries.handleQuery = () => {}
+  cluster.runningMember(leader).leaseQueries.handleQuery = () => {}
 
   // The first query waits longer than the retry interval.
   const lost = renew({ lease: 5n, followsRead: false })
@@ -43,7 +42,7 @@ test('a query without a response is given up after the retry interval, or when t
 
   // The second waits only briefly, but the leader hands its leadership over.
   const orphaned = renew({ lease: 6n, followsRead: false })
-  cluster.present(leader).transfer()
+  cluster.runningMember(leader).transfer()
   cluster.run(100)
 
   expect(lost).toEqual([undefined])
@@ -52,7 +51,7 @@ test('a query without a response is given up after the retry interval, or when t
 
 test('a response to a query from before a restart is not taken for a new one', () => {
   const { cluster, follower, leader, renew } = startLeaseCluster()
-  const { leaseQueries } = cluster.present(leader)
+  const { leaseQueries } = cluster.runningMember(leader)
   const handle = leaseQueries.handleQuery.bind(leaseQueries)
   const delayed: Parameters<typeof handle>[] = []
   leaseQueries.handleQuery = (...query) => void delayed.push(query)

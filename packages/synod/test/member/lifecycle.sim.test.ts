@@ -9,7 +9,7 @@ test('a member that learns of its removal while it joins never starts its engine
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(300)
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
 
   // A peer refuses the member as removed. `join` would then normally start the engine, and make the member `running`.
   member.refused('b', { code: 'removed', message: 'it was removed' })

@@ -7,7 +7,7 @@ import { tallyOperation } from '../../src/testing/tally-machine.ts'
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `startPut(member, number)` submits one without waiting. `puts(from, to)` appends a range of
-// them at the leader. `present(id)` returns a running member.
+// them at the leader.
 
 describe('a member', () => {
   it('accepts writes and reads on any member, and reads see every acknowledged write', () => {
@@ -30,7 +30,7 @@ describe('a member', () => {
     cluster.startAll()
     cluster.run(500)
     for (const id of cluster.members) cluster.node(id).disk.faults.syncTime = 50
-    const leader = cluster.present(cluster.leader() ?? 'a')
+    const leader = cluster.runningMember(cluster.leader() ?? 'a')
     const { lastIndex } = leader.status
 
     const newEntries = (): number => leader.status.lastIndex - lastIndex
@@ -66,7 +66,7 @@ describe('a member', () => {
     const context = { ...ignoreOutcome, failed: (error: Failure) => void failures.push(error) }
 
     // At most 5,000 operations may wait, and none completes while the member is isolated.
-    for (let value = 1; value <= 5_010; value++) cluster.present(follower).submit(tallyOperation(value), context)
+    for (let value = 1; value <= 5_010; value++) cluster.runningMember(follower).submit(tallyOperation(value), context)
     cluster.run(10)
 
     expect(failures).toHaveLength(10)
@@ -81,11 +81,11 @@ describe('a member', () => {
     let stopped = false
 
     const write = cluster.startPut(leader, 4)
-    cluster.present(leader).stop(() => (stopped = true))
+    cluster.runningMember(leader).stop(() => (stopped = true))
     cluster.run(2_000, () => stopped)
 
     expect(stopped).toBe(true)
     expect(write.outcome).toBe(4)
-    expect(cluster.present(leader).status.leading).toBe(false)
+    expect(cluster.runningMember(leader).status.leading).toBe(false)
   })
 })

@@ -7,8 +7,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // loses a sector in the middle of its synced data.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
 
 const alone = (engine: EngineName): TallyCluster => new TallyCluster({ engine, seed: 7, nodes: ['a'] })
 
@@ -77,7 +77,9 @@ it('a member that has met a peer waits for it, even if its log no longer names t
   expect(cluster.change('a', { type: 'addVoter', id: 'b', contact: '' })).toHaveProperty('index')
   cluster.add('b')
   cluster.start('b')
-  expect(cluster.run(20_000, () => cluster.present('a').status.committedMembership.voters.length === 2)).toBe(true)
+  expect(cluster.run(20_000, () => cluster.runningMember('a').status.committedMembership.voters.length === 2)).toBe(
+    true,
+  )
   for (let value = 1; value <= 5; value++) cluster.put('a', value)
 
   cluster.kill('a')
@@ -95,5 +97,5 @@ it('a member that has met a peer waits for it, even if its log no longer names t
 
   // The record that added b is lost, so a sees itself as the only voter. It still waits for a repair.
   expect(cluster.node('a').halted).toBeUndefined()
-  expect(cluster.present('a').status).toMatchObject({ repairing: true, membership: { voters: ['a'] } })
+  expect(cluster.runningMember('a').status).toMatchObject({ repairing: true, membership: { voters: ['a'] } })
 })

@@ -5,8 +5,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member handles the disk writes and failures that no random run reaches. Method: provoke each one directly.
 //
-// The members of a `TallyCluster` replicate a list of numbers. `present(id)` returns a running member.
-// `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// The members of a `TallyCluster` replicate a list of numbers. `run(ms, until?)` advances the simulated time, and
+// returns whether `until` became true.
 
 test('a member halts if it cannot record its peers’ disks', () => {
   const cluster = new TallyCluster()
@@ -43,7 +43,7 @@ test('an epoch that a running member has reserved is not used again after a powe
   cluster.run(500)
 
   // Sequence numbers are divided into epochs. A very long run uses up its own, and reserves the next one on disk.
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
   const epoch = epochOf(member.nextSequence()) + 1
   let isReserved = false
   cluster.act('a', () => member.disk.reserveEpoch(epoch, () => (isReserved = true)))
@@ -53,5 +53,5 @@ test('an epoch that a running member has reserved is not used again after a powe
   cluster.start('a')
   cluster.run(500)
 
-  expect(epochOf(cluster.present('a').nextSequence())).toBeGreaterThan(epoch)
+  expect(epochOf(cluster.runningMember('a').nextSequence())).toBeGreaterThan(epoch)
 })

@@ -21,7 +21,7 @@ function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
 // then sends survey 500. A late report for 900 says nothing about the present, and must not count for 500.
 test('a report for a forgotten run does not answer a survey with a lower number', () => {
   const { cluster, id } = started('raft')
-  const leader = cluster.present(present(cluster.leader(), 'a leader'))
+  const leader = cluster.runningMember(present(cluster.leader(), 'a leader'))
   const report = present(leader.health.peers.reportOf(id), 'the follower has reported')
   // Take the number that the leader's next survey would have. Nobody has answered that survey.
   const survey = leader.nextSequence()
@@ -37,7 +37,7 @@ test('a report for a forgotten run does not answer a survey with a lower number'
 // without the next epoch being recorded on disk, the next run would use the same IDs again.
 test('read IDs use up the epoch, so that a long run never reaches those of the next one', () => {
   const { cluster, id } = started('raft')
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const epoch = epochOf(member.nextSequence())
   const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
 

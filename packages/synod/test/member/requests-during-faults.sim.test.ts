@@ -8,9 +8,8 @@ import { tallyOperation } from '../../src/testing/tally-machine.ts'
 // outcome is reported truthfully, and a read is never stale. Pitfalls are listed by number in verify/pitfalls.md.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops
-// it by returning false.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `onFrame` sees each message between
+// members, and drops it by returning false.
 
 describe('a member', () => {
   it('applies requests in flight exactly once when the leader dies, without waiting for a timeout', () => {
@@ -27,7 +26,7 @@ describe('a member', () => {
         failed: (error: Failure) => void outcomes.push(error),
         readable: () => undefined,
       }
-      cluster.present(follower).submit(tallyOperation(value), context)
+      cluster.runningMember(follower).submit(tallyOperation(value), context)
       cluster.run(0.3)
     }
 
@@ -62,7 +61,7 @@ describe('a member', () => {
     // The rejected write is never applied.
     cluster.heal()
     cluster.start(other)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.machines.get(other)?.operations).not.toContain(60)
   })
 
@@ -77,8 +76,8 @@ describe('a member', () => {
 
     // The others elect a new leader and commit a write, while the read keeps waiting.
     cluster.run(3_000)
-    expect(cluster.present(old).status.leading).toBe(false)
-    const successor = cluster.members.find((id) => id !== old && cluster.present(id).status.leading) ?? 'a'
+    expect(cluster.runningMember(old).status.leading).toBe(false)
+    const successor = cluster.members.find((id) => id !== old && cluster.runningMember(id).status.leading) ?? 'a'
     expect(successor).not.toBe(old)
     expect(cluster.put(successor, 6)).toBe(6)
     expect(read.list).toBeUndefined()

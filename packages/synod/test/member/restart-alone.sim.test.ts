@@ -5,8 +5,8 @@ import { numbersFromTo, TallyCluster } from '../fixtures/member/tally-cluster.ts
 // A member that restarts without its peers recovers its committed writes from its own disk.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 /** Starts a cluster, and appends the numbers from 1 to `writes`. */
 function startWithWrites(engine: EngineName, writes: number): TallyCluster {
@@ -26,7 +26,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
       cluster.start(id)
       cluster.run(1000)
       expect(cluster.machines.get(id)?.operations).toEqual(numbersFromTo(1, count))
-      expect(cluster.present(id).replay.hasRestoredData).toBe(true)
+      expect(cluster.runningMember(id).replay.hasRestoredData).toBe(true)
       cluster.kill(id)
     }
   })
@@ -37,7 +37,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     cluster.put(id, 4)
 
     let isStopped = false
-    cluster.act(id, () => cluster.present(id).stop(() => (isStopped = true)))
+    cluster.act(id, () => cluster.runningMember(id).stop(() => (isStopped = true)))
     expect(cluster.run(1000, () => isStopped)).toBe(true)
 
     for (const each of cluster.members) cluster.powerCut(each)

@@ -62,7 +62,7 @@ function shuffled(draws: RandomState, ids: readonly NodeId[]): NodeId[] {
 
 /** Makes the copies disagree on the membership. */
 function requestLearner(cluster: VolumeCluster, id: NodeId): void {
-  cluster.present('a').change([{ type: 'addLearner', id, contact: '' }], () => undefined)
+  cluster.runningMember('a').change([{ type: 'addLearner', id, contact: '' }], () => undefined)
 }
 
 /**
@@ -102,14 +102,14 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     }
     crashDuringRecovery(run)
 
-    const isIntact = (id: NodeId): boolean => cluster.isUp(id) && !cluster.present(id).status.repairing
+    const isIntact = (id: NodeId): boolean => cluster.isUp(id) && !cluster.runningMember(id).status.repairing
     cluster.operate(1000)
     expect(cluster.operate(20_000, () => cluster.members.every(isIntact))).toBe(true)
     expect(cluster.takesWrites(10_000)).toBe(true)
 
     // All members agree, and have the writes from before the oldest copy and those from after the restore.
     const expected = [...kept, ...cluster.acknowledged.slice(acknowledgedBefore)]
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.missingAt('a', expected)).toEqual([])
   })
 

@@ -7,8 +7,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // still during an event, so the tests add to the time that the member has measured.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true. `agree()` runs until all members have the same list.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 /** Starts a cluster whose members take a snapshot before replaying their log at a restart would take over 1,000 ms. */
 function started(): TallyCluster {
@@ -19,7 +18,7 @@ function started(): TallyCluster {
 
 /** Makes each command count as this much apply time on this member. */
 function slowDown(cluster: TallyCluster, id: string, milliseconds: number): void {
-  const { machine, core } = cluster.present(id)
+  const { machine, core } = cluster.runningMember(id)
   const apply = machine.apply.bind(machine)
   vi.spyOn(machine, 'apply').mockImplementation((...given) => {
     core.applyTime.total += milliseconds
@@ -35,7 +34,7 @@ test('a member that catches up pauses after each time slice, and takes snapshots
   slowDown(cluster, lagging, 10)
 
   cluster.heal()
-  const member = cluster.present(lagging)
+  const member = cluster.runningMember(lagging)
   const snapshotAt = vi.spyOn(member.engine, 'snapshotAt')
   const count = (): number => cluster.machines.get(lagging)?.operations.length ?? 0
 
@@ -49,7 +48,7 @@ test('a member that catches up pauses after each time slice, and takes snapshots
   })
 
   expect(applied).toBe(300)
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   // A time slice of 15 ms has room for two commands of 10 ms, and one event may include two slices.
   expect(mostInOneEvent).toBeLessThanOrEqual(4)
   // The first snapshot is due after about 100 commands, which reach the `replayTime` of 1,000 ms.
@@ -60,7 +59,8 @@ test('a member that catches up pauses after each time slice, and takes snapshots
 test('a snapshot is due when a replay would take too long, however few entries there are', () => {
   const cluster = started()
   slowDown(cluster, 'a', 100)
-  const withSnapshot = (): string[] => ['a', 'b'].filter((id) => (cluster.present(id).status.snapshot?.index ?? 0) > 0)
+  const withSnapshot = (): string[] =>
+    ['a', 'b'].filter((id) => (cluster.runningMember(id).status.snapshot?.index ?? 0) > 0)
 
   // A snapshot is due at 75% to 100% of the `replayTime`. On a, seven commands take 700 ms, and ten take 1,000 ms.
   cluster.puts(1, 7)

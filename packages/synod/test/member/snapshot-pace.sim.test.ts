@@ -8,7 +8,7 @@ import { ignoreOutcome, TallyCluster } from '../fixtures/member/tally-cluster.ts
 // begin after 10 entries, and take one piece in each step. All times are virtual.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member.
+// the leader.
 
 const pieceBytes = 1000
 
@@ -19,7 +19,7 @@ function startCluster() {
   cluster.startAll()
   cluster.puts(1, 1)
   const leader = present(cluster.leader(), 'a leader')
-  return { cluster, leader, member: cluster.present(leader) }
+  return { cluster, leader, member: cluster.runningMember(leader) }
 }
 
 test('a snapshot writes as much as the journal does, and no more than its steps otherwise', () => {

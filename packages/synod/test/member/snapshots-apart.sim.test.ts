@@ -5,7 +5,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // 2,000 writes.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member.
+// the leader.
 
 test('members take their snapshots at different indexes', () => {
   const cluster = new TallyCluster()
@@ -16,7 +16,7 @@ test('members take their snapshots at different indexes', () => {
   for (let value = 1; value <= 2000; value++) {
     cluster.puts(value, value)
     for (const id of cluster.nodes.keys()) {
-      const index = cluster.present(id).status.snapshot?.index
+      const index = cluster.runningMember(id).status.snapshot?.index
       if (index !== undefined) taken.set(id, (taken.get(id) ?? new Set()).add(index))
     }
   }

@@ -6,13 +6,13 @@ import { tallyOperation } from '../../src/testing/tally-machine.ts'
 // engine starts only after its peers have accepted the ID of its disk, so it keeps waiting for b and c.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `present(id)` returns a running member.
+// its position or the failure.
 
 test('a member that is stopped while it waits for its peers rejects its requests, and never starts its engine', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(1000)
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
   const done = vi.fn<() => void>()
   const failed = vi.fn<() => void>()
   const start = vi.spyOn(member.engine, 'start')
@@ -35,7 +35,7 @@ test('stopping a member that has halted completes immediately', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(1000)
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
   const done = vi.fn<() => void>()
 
   member.halt({ code: 'corrupt', message: 'the disk is damaged' })

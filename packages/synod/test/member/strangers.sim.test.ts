@@ -9,8 +9,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // addresses. `refused(from, refusal)` tells it that the process `from` has refused the member's own handshake.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader. A
-// membership change that succeeds returns its log `index`. `present(id)` returns a running member. `run(ms, until)`
-// returns whether `until` became true in that time.
+// membership change that succeeds returns its log `index`. `run(ms, until)` returns whether `until` became true in that
+// time.
 
 /** A valid contact without any address. */
 const emptyContact = '{"v":1}'
@@ -27,7 +27,7 @@ function greet(cluster: TallyCluster, hello: Partial<Hello>): Refusal | undefine
     contact: '',
     ...hello,
   }
-  cluster.present('a').greeted(complete, (refusal) => (answer = refusal))
+  cluster.runningMember('a').greeted(complete, (refusal) => (answer = refusal))
   cluster.run(100)
   return answer
 }
@@ -54,7 +54,7 @@ describe('a non-member', () => {
     expect(greet(cluster, { contact: writeContact({ peerUrls: ['http://127.0.0.1:9'] }) })).toBe(undefined)
 
     for (const code of ['removed', 'lost-disk'] as const) {
-      cluster.present('a').refused('x', { code, message: 'you are not wanted' })
+      cluster.runningMember('a').refused('x', { code, message: 'you are not wanted' })
       cluster.run(5_000)
       expect(cluster.node('a').halted).toBe(undefined)
 
@@ -65,7 +65,7 @@ describe('a non-member', () => {
     }
     expectAServesWrites(cluster)
 
-    cluster.present('a').refused('b', { code: 'removed', message: 'you were removed' })
+    cluster.runningMember('a').refused('b', { code: 'removed', message: 'you were removed' })
     expect(cluster.run(5_000, () => cluster.node('a').halted !== undefined)).toBe(true)
     expect(cluster.node('a').halted).toMatchObject({ code: 'removed' })
   })

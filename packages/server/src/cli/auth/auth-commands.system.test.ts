@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
-import { run, runHere } from '../../../test/fixtures/processes.ts'
+import { run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { scenarios } from '../../../test/conformance/transcript.ts'
 
 // Goal: `user`, `role` and `auth` work as in etcdctl, and a missing login is explained.
 //
-// `runHere` runs a `synod` command in this process, and `run` in a process of its own. `startedNode` gives a server
-// with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
+// `run` runs a `synod` command in a process of its own. `startedNode` gives a server with the real API, but with a fake
+// replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
 test('users, roles and authentication are managed, and used, as with etcdctl', async () => {
   const node = await startedNode({ bcryptCost: 4 })
@@ -22,7 +22,7 @@ test('users, roles and authentication are managed, and used, as with etcdctl', a
     // etcdctl takes flags before the command, and synod after it.
     const flags = args.filter((arg) => arg.startsWith('--'))
     const words = args.filter((arg) => !arg.startsWith('--'))
-    const ended = await runHere([...words, ...flags, '--endpoints', node.url])
+    const ended = await runCommandInProcess([...words, ...flags, '--endpoints', node.url])
     expect(ended.stdout, args.join(' ')).toBe(stdout)
     expect(ended.code === 0, `success of ${args.join(' ')}`).toBe(code === 0)
   }
@@ -30,7 +30,7 @@ test('users, roles and authentication are managed, and used, as with etcdctl', a
 
 test('user add --no-password asks for no password, also beside the login option --password', async () => {
   const node = await startedNode({ bcryptCost: 4 })
-  const synod = async (words: string) => runHere([...words.split(' '), '--endpoints', node.url])
+  const synod = async (words: string) => runCommandInProcess([...words.split(' '), '--endpoints', node.url])
   for (const words of ['user add app --no-password', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     expect(await synod(words)).toMatchObject({ code: 0 })
 
@@ -52,15 +52,18 @@ test('without a user, status reports the missing login instead of an unresponsiv
   const node = await startedNode({ bcryptCost: 4 })
   const endpoints = ['--endpoints', node.url]
   for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
-    expect(await runHere([...words.split(' '), ...endpoints])).toMatchObject({ code: 0 })
+    expect(await runCommandInProcess([...words.split(' '), ...endpoints])).toMatchObject({ code: 0 })
 
   const hint = /authentication is enabled: .*--user/
-  expect(await runHere(['get', 'k', ...endpoints])).toMatchObject({ code: 1, stderr: expect.stringMatching(hint) })
+  expect(await runCommandInProcess(['get', 'k', ...endpoints])).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(hint),
+  })
 
-  const { stdout } = await runHere(['status', ...endpoints])
+  const { stdout } = await runCommandInProcess(['status', ...endpoints])
   expect(stdout).toMatch(hint)
   expect(stdout).not.toMatch(/silent|does not respond/)
 
-  const doctor = await runHere(['doctor', ...endpoints])
+  const doctor = await runCommandInProcess(['doctor', ...endpoints])
   expect(doctor).toMatchObject({ code: 1, stdout: expect.stringContaining('give --user NAME:PASSWORD') })
 })

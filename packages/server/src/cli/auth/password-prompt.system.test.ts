@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
-import { main, runHere } from '../../../test/fixtures/processes.ts'
+import { main, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 
 // Goal: passwords that are typed in a terminal stay hidden. Method: run `synod` (the file `main`) in a pseudo-terminal,
 // against a server in this process. A low `bcryptCost` makes logins fast.
@@ -42,7 +42,7 @@ test.runIf(process.platform === 'linux')('a terminal does not show the passwords
 
   // The login prompt hides the password too.
   for (const words of ['user grant-role root root', 'auth enable'])
-    expect(await runHere([...words.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
+    expect(await runCommandInProcess([...words.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
   expect(await inTerminal(['user', 'list', '--user', 'root', '--endpoints', node.url], 'hidden\r')).toEqual({
     code: 0,
     shown: 'Password for root: \nroot\n',

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `endpoint hashkv`, `endpoint status` and `defrag` report on each endpoint.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server named m1 with the real API, but with a
-// fake replica in place of a cluster. So two nodes do not share their data.
+// `startedNode` gives a server named m1 with the real API, but with a fake replica in place of a cluster. So two nodes
+// do not share their data.
 
 const unusedUrl = 'http://127.0.0.1:1'
 
 async function put(url: string, key: string): Promise<void> {
-  expect((await runHere(['put', key, '1', '--endpoints', url])).code).toBe(0)
+  expect((await runCommandInProcess(['put', key, '1', '--endpoints', url])).code).toBe(0)
 }
 
 test('hashkv: compares at a common revision, and fails if members differ', async () => {
@@ -21,7 +21,7 @@ test('hashkv: compares at a common revision, and fails if members differ', async
 
   // The second member lags by one write, so the hashes are taken at its revision.
   await put(first.url, 'b')
-  const same = await runHere(command)
+  const same = await runCommandInProcess(command)
   // Each line is "URL, HASH".
   const hashes = same.stdout.match(/(?<=, )\d+$/gm) ?? []
   expect(hashes).toHaveLength(2)
@@ -30,13 +30,16 @@ test('hashkv: compares at a common revision, and fails if members differ', async
 
   // Now both have the same revision, but different keys.
   await put(second.url, 'c')
-  expect(await runHere(command)).toMatchObject({ code: 1, stderr: expect.stringContaining('the members differ') })
+  expect(await runCommandInProcess(command)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('the members differ'),
+  })
 })
 
 test('status lists an endpoint that does not respond, and says why', async () => {
   const { url } = await startedNode()
 
-  const { code, stdout } = await runHere(['endpoint', 'status', '--endpoints', `${url},${unusedUrl}`])
+  const { code, stdout } = await runCommandInProcess(['endpoint', 'status', '--endpoints', `${url},${unusedUrl}`])
 
   expect(code).toBe(1)
   expect(stdout).toMatch(/^m1 +http.* leader /m)
@@ -50,12 +53,12 @@ test('a member that advertises only a Unix socket does not make a command fail w
   replica.publish({ name: 'm1', clientUrls: ['unix:///run/synod.sock'] })
 
   for (const command of ['status', 'health', 'hashkv']) {
-    const { code, stdout } = await runHere(['endpoint', command, '--cluster', '--endpoints', url])
+    const { code, stdout } = await runCommandInProcess(['endpoint', command, '--cluster', '--endpoints', url])
     expect(stdout).toContain('its client URL unix:///run/synod.sock is a Unix socket')
     expect(code).toBe(1)
   }
 
-  expect(await runHere(['move-leader', 'm1', '--endpoints', url])).toMatchObject({ code: 0 })
+  expect(await runCommandInProcess(['move-leader', 'm1', '--endpoints', url])).toMatchObject({ code: 0 })
 })
 
 test('status uses the terms view and primary with PBFT, and lists missing members', async () => {
@@ -63,7 +66,7 @@ test('status uses the terms view and primary with PBFT, and lists missing member
   // Only the reported name of the engine matters here.
   Object.assign(etcd.config, { engine: 'pbft' })
   const status = async (endpoints: string): Promise<string> =>
-    (await runHere(['status', '--endpoints', endpoints])).stdout
+    (await runCommandInProcess(['status', '--endpoints', endpoints])).stdout
 
   // The fake replica's term is 2, which PBFT calls the view.
   expect(await status(url)).toMatch(/ VIEW .*\nm1 .* primary +2 [^]*\nview 2, primary m1\nmissing: none\n/)
@@ -75,7 +78,7 @@ test('status uses the terms view and primary with PBFT, and lists missing member
 test('defrag prints the same as etcdctl', async () => {
   const { url } = await startedNode()
 
-  expect(await runHere(['defrag', '--endpoints', url])).toMatchObject({
+  expect(await runCommandInProcess(['defrag', '--endpoints', url])).toMatchObject({
     code: 0,
     stdout: `Finished defragmenting etcd member[${url}]\n`,
   })

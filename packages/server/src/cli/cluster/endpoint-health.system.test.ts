@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `endpoint health` tells an operator which members are healthy, and why the others are not.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster: a test sets the fields of `replica` to simulate failures. A low `bcryptCost` makes
-// logins fast.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster: a test sets the fields
+// of `replica` to simulate failures. A low `bcryptCost` makes logins fast.
 
 const unusedUrl = 'http://127.0.0.1:1'
 
@@ -23,7 +22,7 @@ test('health: a member without a majority, one with an alarm and one that is dow
   alone.replica.failure = noLeader
   const endpoints = [healthy.url, alarmed.url, alone.url, unusedUrl].join(',')
 
-  const { code, stdout } = await runHere(['endpoint', 'health', '--endpoints', endpoints])
+  const { code, stdout } = await runCommandInProcess(['endpoint', 'health', '--endpoints', endpoints])
 
   const [healthyLine, alarmedLine, aloneLine, downLine] = stdout.split('\n')
   expect(healthyLine).toMatch(/^http:[^ ]+ is healthy: successfully committed proposal: took = [\d.]+ms$/)
@@ -32,14 +31,14 @@ test('health: a member without a majority, one with an alarm and one that is dow
   expect(downLine).toContain(`${unusedUrl} is unhealthy: failed to commit proposal: connect ECONNREFUSED`)
   expect(code).toBe(1)
 
-  expect((await runHere(['endpoint', 'health', '--cluster', '--endpoints', healthy.url])).code).toBe(0)
+  expect((await runCommandInProcess(['endpoint', 'health', '--cluster', '--endpoints', healthy.url])).code).toBe(0)
 })
 
 test('health: a member whose disk hangs is not healthy, although it serves reads', async () => {
   const { url, replica } = await startedNode()
   replica.problem = 'the disk does not respond'
 
-  expect(await runHere(['endpoint', 'health', '--endpoints', url])).toMatchObject({
+  expect(await runCommandInProcess(['endpoint', 'health', '--endpoints', url])).toMatchObject({
     code: 1,
     stdout: `${url} is unhealthy: this member cannot apply new entries: the disk does not respond\n`,
   })
@@ -48,14 +47,14 @@ test('health: a member whose disk hangs is not healthy, although it serves reads
 test('health: a user needs no permissions, but the member still needs a quorum', async () => {
   const { url, replica } = await startedNode({ bcryptCost: 4 })
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
-    await runHere([...words.split(' '), '--endpoints', url])
+    await runCommandInProcess([...words.split(' '), '--endpoints', url])
   const command = ['endpoint', 'health', '--user', 'web:pw', '--endpoints', url]
 
-  expect(await runHere([...command, '--command-timeout', '60s'])).toMatchObject({
+  expect(await runCommandInProcess([...command, '--command-timeout', '60s'])).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('is healthy'),
   })
 
   replica.failure = noLeader
-  expect(await runHere([...command, '--command-timeout', '2s'])).toMatchObject({ code: 1 })
+  expect(await runCommandInProcess([...command, '--command-timeout', '2s'])).toMatchObject({ code: 1 })
 })

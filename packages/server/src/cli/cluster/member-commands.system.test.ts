@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { main, runHere, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { main, runCommandInProcess, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import type { Ended } from '../../../test/fixtures/processes.ts'
 
 // Goal: the commands' output is enough to add, promote, move and remove members. Method: run the commands against
 // member processes, which exit when they are removed.
 //
-// `runHere` runs a `synod` command in this process. `synod` starts a process, and `said` waits until its output matches.
+// `synod` starts a process, and `said` waits until its output matches.
 
 /** The command that the output of `member add` tells the user to run. */
 function printedCommand({ stdout }: Ended): string {
@@ -38,7 +38,8 @@ test('a member is added with the printed command, promoted, made leader, and exi
   ])
   onTestFinished(() => first.kill())
   await first.said(/serves clients on/)
-  const ask = async (...args: readonly string[]): Promise<Ended> => runHere([...args, '--endpoints', urls.m1Client])
+  const ask = async (...args: readonly string[]): Promise<Ended> =>
+    runCommandInProcess([...args, '--endpoints', urls.m1Client])
   const repeatUntilOutput = async (pattern: RegExp, ...args: readonly string[]): Promise<string> => {
     for (;;) {
       const { stdout, stderr } = await ask(...args)
@@ -123,7 +124,15 @@ test('the start command is printed before the member votes, even with --strict-a
   onTestFinished(() => first.kill())
   await first.said(/serves clients on/)
 
-  const added = await runHere(['member', 'add', 'm2', '--peer-urls', urls.m2Peer, '--endpoints', urls.firstClient])
+  const added = await runCommandInProcess([
+    'member',
+    'add',
+    'm2',
+    '--peer-urls',
+    urls.m2Peer,
+    '--endpoints',
+    urls.firstClient,
+  ])
   expect(added).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`This example serves clients at ${urls.m2Client}`),
@@ -131,6 +140,7 @@ test('the start command is printed before the member votes, even with --strict-a
 
   const second = runPrinted(printedCommand(added), `--data-dir=${folder.path}/m2`)
   await second.said(/serves clients on/)
-  const list = async (): Promise<string> => (await runHere(['member', 'list', '--endpoints', urls.m2Client])).stdout
+  const list = async (): Promise<string> =>
+    (await runCommandInProcess(['member', 'list', '--endpoints', urls.m2Client])).stdout
   await expect.poll(list).toMatch(/m2 +voter/)
 })

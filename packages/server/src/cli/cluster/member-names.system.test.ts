@@ -1,19 +1,19 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import type { Ended } from '../../../test/fixtures/processes.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 
 // Goal: the `member` commands explain a name or peer URL that they cannot use.
 //
-// `runHere` runs a `synod` command in this process. `RealCluster` runs real members named m1, m2 and so on. `OneNode`
-// is a server named m1 with a fake replica, whose `change` method would receive a membership change.
+// `RealCluster` runs real members named m1, m2 and so on. `OneNode` is a server named m1 with a fake replica, whose
+// `change` method would receive a membership change.
 
 test('a member that was added but never started has no name, and is identified by its ID', async () => {
   const cluster = await new RealCluster().start(1)
   onTestFinished(() => cluster.stop())
   const ask = async (...args: readonly string[]): Promise<Ended> =>
-    runHere(['member', ...args, '--endpoints', cluster.member(1).url])
+    runCommandInProcess(['member', ...args, '--endpoints', cluster.member(1).url])
   expect((await ask('remove', 'm4')).stderr).toMatch(/there is no member m4: the members are [0-9a-f]{16} \(m1\)\n$/)
 
   const added = await ask('add', 'm4', '--peer-urls', 'http://127.0.0.1:1')
@@ -42,7 +42,7 @@ describe('an invalid name or peer URL is rejected before anything is sent', () =
     onTestFinished(() => node.stop())
     const change = vi.spyOn(node.replica, 'change')
 
-    const ended = await runHere(['member', 'add', name, '--peer-urls', peerUrls, '--endpoints', node.url])
+    const ended = await runCommandInProcess(['member', 'add', name, '--peer-urls', peerUrls, '--endpoints', node.url])
 
     expect(ended).toMatchObject({ code, stderr: expect.stringContaining(message) })
     expect(change).not.toHaveBeenCalled()

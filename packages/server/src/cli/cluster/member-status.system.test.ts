@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `status` says how many failures the cluster tolerates, and notices endpoints of different clusters.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster: a test sets the fields of `replica` to simulate the cluster's state.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster: a test sets the fields
+// of `replica` to simulate the cluster's state.
 
 // The node gets one peer, with this role and condition. `tolerance` is how many more failures it says it can survive.
 test.each([
@@ -34,7 +34,7 @@ test.each([
     replica.peerHealth = [{ id, condition }]
     replica.tolerance = tolerance
 
-    expect((await runHere(['status', '--endpoints', url])).stdout).toContain(text)
+    expect((await runCommandInProcess(['status', '--endpoints', url])).stdout).toContain(text)
   },
 )
 
@@ -43,5 +43,5 @@ test('status says when the endpoints belong to different clusters', async () => 
   const second = await startedNode({ initialClusterToken: 'other' })
   const urls = [first.url, second.url]
 
-  expect((await runHere(['status', '--endpoints', urls.join(',')])).stdout).toContain('different clusters')
+  expect((await runCommandInProcess(['status', '--endpoints', urls.join(',')])).stdout).toContain('different clusters')
 })

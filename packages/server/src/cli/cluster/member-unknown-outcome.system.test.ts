@@ -6,11 +6,11 @@ import { encode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { ProtoWriter } from 'synod/internal/wire'
 import { silent } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 
 // Goal: if a membership change or a leadership transfer may or may not have happened, the command finds out, or says so
-// and exits with 3. `runHere` runs a `synod` command in this process, and `RealCluster` runs real members there too.
+// and exits with 3. `RealCluster` runs real members in this process.
 
 describe('unknown outcomes', () => {
   test.each([
@@ -50,7 +50,15 @@ describe('unknown outcomes', () => {
     onTestFinished(() => server.close())
     const { port } = await server.listen('127.0.0.1', 0)
 
-    const ended = await runHere(['member', 'add', 'm2', '--peer-urls', peer, '--endpoints', `127.0.0.1:${port}`])
+    const ended = await runCommandInProcess([
+      'member',
+      'add',
+      'm2',
+      '--peer-urls',
+      peer,
+      '--endpoints',
+      `127.0.0.1:${port}`,
+    ])
 
     expect(ended.stdout + ended.stderr).toMatch(message)
     expect(ended.code).toBe(code)
@@ -65,7 +73,7 @@ describe('unknown outcomes', () => {
     await dead.stop()
     const endpoints = ['--endpoints', cluster.member(leader).url]
 
-    const refused = await runHere(['move-leader', dead.name, ...endpoints])
+    const refused = await runCommandInProcess(['move-leader', dead.name, ...endpoints])
     expect(refused).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(`member ${dead.name} is (unreachable|stopping): fix it first`),
@@ -74,12 +82,12 @@ describe('unknown outcomes', () => {
     // Let the leader accept the transfer, as if the member had stopped just after it began.
     using transfer = vi.spyOn(Replica.prototype, 'transfer')
     transfer.mockReturnValueOnce(true)
-    const moved = await runHere(['move-leader', dead.name, ...endpoints])
+    const moved = await runCommandInProcess(['move-leader', dead.name, ...endpoints])
     expect(moved).toMatchObject({ code: 3, stderr: expect.stringContaining('leadership may still move') })
     expect(moved.stderr).not.toContain('write')
 
     // The stopped member can still be removed.
-    const removed = await runHere(['member', 'remove', dead.name, ...endpoints])
+    const removed = await runCommandInProcess(['member', 'remove', dead.name, ...endpoints])
     expect(removed.stdout + removed.stderr).toMatch(/is removed\. If it is running, its process will exit\n$/)
   })
 })

@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `status` and `doctor` explain a member that is being repaired: it has lost data, and cannot vote until it has
 // recovered that data from the others.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server named m1 with the real API, but with a
-// fake replica in place of a cluster: a test sets the fields of `replica` to simulate failures.
+// `startedNode` gives a server named m1 with the real API, but with a fake replica in place of a cluster: a test sets
+// the fields of `replica` to simulate failures.
 
 test('status and doctor say when repairs leave too few voters', async () => {
   const { replica, url } = await startedNode()
   replica.repairing = true
 
   for (const command of ['status', 'doctor']) {
-    const { stdout } = await runHere([command, '--endpoints', url])
+    const { stdout } = await runCommandInProcess([command, '--endpoints', url])
     expect(stdout).toMatch(/cannot vote until repaired.*disaster-recovery\.md/)
   }
 })
@@ -35,7 +35,7 @@ describe.each(['status', 'doctor'])('%s', (command) => {
     replica.repairing = cause === 'a repair'
     Object.assign(etcd.member, { mayLackUsersChange: true })
 
-    const { code, stdout } = await runHere([command, '--endpoints', url, ...login])
+    const { code, stdout } = await runCommandInProcess([command, '--endpoints', url, ...login])
 
     expect(code).toBe(1)
     expect(stdout).toContain('start the other members')
@@ -48,7 +48,7 @@ describe.each(['status', 'doctor'])('%s', (command) => {
     replica.repairing = true
     replica.repairWaitsFor = `a response from ${replica.self}, 00000000000000b2, or a new entry`
 
-    const { stdout } = await runHere([command, '--endpoints', url])
+    const { stdout } = await runCommandInProcess([command, '--endpoints', url])
 
     expect(stdout).toContain('the repair is waiting for a response from m1, 00000000000000b2, or a new entry')
   })
@@ -57,7 +57,7 @@ describe.each(['status', 'doctor'])('%s', (command) => {
     const { replica, url } = await startedNode()
     Object.assign(replica, { recoveryObstacle: `member ${replica.self} has committed other entries` })
 
-    const { stdout } = await runHere([command, '--endpoints', url])
+    const { stdout } = await runCommandInProcess([command, '--endpoints', url])
 
     expect(stdout).toContain('recovery: member m1 has committed other entries')
   })
@@ -76,7 +76,7 @@ describe('a member under repair that refuses to list the members', () => {
   test('is a problem for doctor', async () => {
     const url = await damagedUrl()
 
-    const { code, stdout } = await runHere(['doctor', '--endpoints', url])
+    const { code, stdout } = await runCommandInProcess(['doctor', '--endpoints', url])
 
     expect(code).toBe(1)
     expect(stdout).toMatch(/^problem .*being repaired/m)
@@ -85,7 +85,7 @@ describe('a member under repair that refuses to list the members', () => {
   test('does not keep status from getting the names elsewhere', async () => {
     const urls = [await damagedUrl(), (await startedNode()).url]
 
-    const { stdout } = await runHere(['status', '--endpoints', urls.join(',')])
+    const { stdout } = await runCommandInProcess(['status', '--endpoints', urls.join(',')])
 
     expect(stdout).toMatch(/^m1 /m)
   })

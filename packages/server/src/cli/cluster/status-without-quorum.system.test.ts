@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from 'synod/internal/core'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import type { Ended } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the commands that an operator needs during an outage work without a quorum, and describe it correctly. Method:
 // the last survivor of three members, with authentication on.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster. A low `bcryptCost` makes logins fast.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. A low `bcryptCost`
+// makes logins fast.
 
 /** Starts a member whose two peers are unreachable, and returns a function that runs a command against it. */
 async function survivor(): Promise<(words: string) => Promise<Ended>> {
   const { replica, url } = await startedNode({ bcryptCost: 4 })
-  const synod = async (words: string): Promise<Ended> => runHere([...words.split(' '), '--endpoints', url])
+  const synod = async (words: string): Promise<Ended> => runCommandInProcess([...words.split(' '), '--endpoints', url])
   for (const words of ['put k v', 'user add root:pw', 'user grant-role root root', 'auth enable']) await synod(words)
 
   const { voters } = simpleMembership([replica.self, '00000000000000b2', '00000000000000c3'])

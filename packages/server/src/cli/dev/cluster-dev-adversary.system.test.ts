@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest'
 import { exitCodes } from '../../base/exit.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
 // Goal: the cluster serves despite a Byzantine member, and the journals convict only that member. Method: the adversary
 // equivocates (signs contradictory messages) only while it is the primary. The order of primaries depends on the ports,
 // so the test transfers leadership until there is proof.
 //
-// `startCluster` starts `synod cluster dev`, and `runHere` runs a `synod` command in this process.
+// `startCluster` starts `synod cluster dev`.
 
 /**
  * Checks that the audit of these data directories names only m2, and proves it with two messages that m2 has signed.
  * Exit code 1 means that the audit has found a Byzantine member.
  */
 async function expectAuditToConvictM2(directories: readonly string[], idOfM2: string | undefined): Promise<void> {
-  const text = await runHere(['audit', ...directories])
+  const text = await runCommandInProcess(['audit', ...directories])
   expect(text).toMatchObject({ code: 1, stderr: '' })
   // The proof is two messages with the same kind, sequence number and view, but with different digests.
   const firstMessage = String.raw`(?<first>(?<place>.+ for sequence number \d+ in view \d+): \w+)`
@@ -25,7 +25,7 @@ async function expectAuditToConvictM2(directories: readonly string[], idOfM2: st
   const { first, second } = proof.exec(text.stdout)?.groups ?? {}
   expect(first).not.toBe(second)
 
-  const json = await runHere(['audit', '--json', ...directories])
+  const json = await runCommandInProcess(['audit', '--json', ...directories])
   expect(json).toMatchObject({ code: 1, stderr: '' })
   // A signature is 96 bytes in base64.
   const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
@@ -50,8 +50,8 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   const directories = honest.map((memberNumber) => `${folder.path}/m${memberNumber}`)
   // Each member takes two consecutive ports, of which the first is for clients.
   const clientPortOf = (memberNumber: number): number => port + 2 * (memberNumber - 1)
-  const ask = async (memberNumber: number, ...args: string[]): ReturnType<typeof runHere> =>
-    runHere([...args, '--command-timeout', '60s', '--endpoints', `127.0.0.1:${clientPortOf(memberNumber)}`])
+  const ask = async (memberNumber: number, ...args: string[]): ReturnType<typeof runCommandInProcess> =>
+    runCommandInProcess([...args, '--command-timeout', '60s', '--endpoints', `127.0.0.1:${clientPortOf(memberNumber)}`])
   // A member may give up on a put that waits for a view change: then its outcome is unknown, and it is sent again.
   const put = async (memberNumber: number, value: string): Promise<void> => {
     let ended = await ask(memberNumber, 'put', `by/m${memberNumber}`, value)
@@ -62,7 +62,7 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   // Write and move the primary until the adversary has had its turn and left proof.
   for (;;) {
     for (const memberNumber of honest) await put(memberNumber, 'before')
-    if ((await runHere(['audit', ...directories])).stdout.includes('has signed both')) break
+    if ((await runCommandInProcess(['audit', ...directories])).stdout.includes('has signed both')) break
     const [, primary] = /primary (m\d)/.exec((await ask(1, 'status')).stdout) ?? []
     // Leadership can move only to the next primary in order, so try the other members until one is accepted.
     for (const name of ['m1', 'm3', 'm4', 'm2'].filter((other) => other !== primary)) {

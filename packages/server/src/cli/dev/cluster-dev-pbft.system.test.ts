@@ -3,14 +3,13 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
 import { memberPids, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
 // Goal: a development cluster works with PBFT, and with the commands that exist for it. Each of its four members takes
 // two ports.
 //
-// `startCluster` starts `synod cluster dev`, and waits until the cluster serves. `said` waits until its output matches,
-// and `runHere` runs a `synod` command in this process.
+// `startCluster` starts `synod cluster dev`, and waits until the cluster serves. `said` waits until its output matches.
 
 /** The flags for journal segments of only 8 MiB. */
 const smallSegments = ['--journal-segment-bytes', '8388608']
@@ -21,8 +20,18 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
   const port = await freePorts(8)
   const commonFlags = ['--nodes', '4', ...smallSegments]
   const refusal = async (...flags: string[]): Promise<string> =>
-    (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...commonFlags, ...flags]))
-      .stderr
+    (
+      await runCommandInProcess([
+        'cluster',
+        'dev',
+        '--base-port',
+        String(port),
+        '--data-dir',
+        path,
+        ...commonFlags,
+        ...flags,
+      ])
+    ).stderr
   const startAndStop = async (...flags: string[]): Promise<Running> => {
     const cluster = await startCluster(path, port, [...commonFlags, '--engine', 'pbft', ...flags])
     cluster.signal('SIGINT')
@@ -47,7 +56,8 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   const flags = ['--nodes', '4', '--engine', 'pbft', ...smallSegments]
   const cluster = await startCluster(path, await freePorts(8), flags)
   const [, endpoints = ''] = await cluster.said(/export SYNOD_ENDPOINTS=(.+)\n/)
-  const ask = async (...args: string[]): ReturnType<typeof runHere> => runHere([...args, '--endpoints', endpoints])
+  const ask = async (...args: string[]): ReturnType<typeof runCommandInProcess> =>
+    runCommandInProcess([...args, '--endpoints', endpoints])
 
   // With `--agree`, the client believes only a result on which several members agree.
   expect((await ask('put', 'k', 'v', '--agree')).code).toBe(0)
@@ -63,8 +73,9 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   process.kill(first, 'SIGKILL')
   // This works even if only one of the other members is asked.
   const last = endpoints.split(',').at(-1) ?? ''
-  while (!(await runHere(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n')) await sleep(100)
-  expect(JSON.parse((await runHere(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
+  while (!(await runCommandInProcess(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n'))
+    await sleep(100)
+  expect(JSON.parse((await runCommandInProcess(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
     endpoints: [{ window: { first: 1, last: 256 } }],
     missing: ['m1'],
   })
@@ -72,7 +83,7 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   await cluster.ended()
 
   // The audit searches journals for contradictory signed messages. It finds the public keys beside the directories.
-  expect(await runHere(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
+  expect(await runCommandInProcess(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
 
   await expectAuditToRefuseWrongInput(path)
 })
@@ -87,12 +98,14 @@ async function expectAuditToRefuseWrongInput(path: string): Promise<void> {
   // The list of public keys has only a key that no member has used.
   const foreign = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
-  expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('no signature in these journals matches'))
+  expect(await runCommandInProcess(['audit', `${path}/m2`])).toMatchObject(
+    refused('no signature in these journals matches'),
+  )
 
   // The path is the cluster's directory, and not a member's.
-  expect(await runHere(['audit', path])).toMatchObject(refused('is not a member’s data directory'))
+  expect(await runCommandInProcess(['audit', path])).toMatchObject(refused('is not a member’s data directory'))
 
   // There are no keys at all.
   rmSync(`${path}/certificates`, { recursive: true })
-  expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
+  expect(await runCommandInProcess(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
 }

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 
-// Goal: `cluster dev` keeps working after a member is removed. `runHere` runs a `synod` command in this process.
-// `synod` starts a process, and `said` waits until its output matches.
+// Goal: `cluster dev` keeps working after a member is removed. `synod` starts a process, and `said` waits until its
+// output matches.
 
 test('cluster dev reports a removed member, and does not treat it as a failure', async () => {
   using folder = temporaryFolder()
@@ -14,14 +14,14 @@ test('cluster dev reports a removed member, and does not treat it as a failure',
 
   // A member publishes its name once it takes part; until then only its id is known.
   const listed = async (): Promise<string> =>
-    (await runHere(['member', 'list', '--endpoints', `127.0.0.1:${port}`])).stdout
+    (await runCommandInProcess(['member', 'list', '--endpoints', `127.0.0.1:${port}`])).stdout
   await expect.poll(listed).toContain('m2')
 
-  const removed = await runHere(['member', 'remove', 'm2', '--endpoints', `127.0.0.1:${port}`])
+  const removed = await runCommandInProcess(['member', 'remove', 'm2', '--endpoints', `127.0.0.1:${port}`])
   expect(removed.stderr + removed.stdout).toMatch(/\(m2\) is removed/)
   await cluster.said(/m2 was removed from the cluster and has exited/)
   expect(cluster.stdout).not.toContain('To start it')
-  expect((await runHere(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
+  expect((await runCommandInProcess(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
 
   cluster.signal('SIGINT')
   expect((await cluster.ended()).code).toBe(0)

@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { run, runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { run, runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { memberPids, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
 // Goal: `cluster dev` passes its settings on to the members, and refuses those that it cannot honor.
 //
-// `startCluster` starts the supervisor (the process of `synod cluster dev`), and waits until the cluster serves.
-// `runHere` runs a `synod` command in this process, and `run` in a process of its own.
+// `startCluster` starts the supervisor (the process of `synod cluster dev`), and waits until the cluster serves. `run`
+// runs a `synod` command in a process of its own.
 
 describe('the settings of cluster dev', () => {
   test('environment variables reach all members, and ports that differ from the stored ones are rejected', async () => {
@@ -29,15 +29,24 @@ describe('the settings of cluster dev', () => {
 
     // The member enforces the limits from the environment: no learners, and no requests above 1,024 bytes.
     const learner = ['member', 'add', 'm2', '--learner', '--peer-urls', 'http://127.0.0.1:1']
-    const added = await runHere([...learner, '--endpoints', `127.0.0.1:${port}`])
+    const added = await runCommandInProcess([...learner, '--endpoints', `127.0.0.1:${port}`])
     expect(added.stderr).toContain('too many learner')
-    const largePut = await runHere(['put', 'a', 'x'.repeat(5000), '--endpoints', `127.0.0.1:${port}`])
+    const largePut = await runCommandInProcess(['put', 'a', 'x'.repeat(5000), '--endpoints', `127.0.0.1:${port}`])
     expect(largePut.stderr).toContain('request is too large')
 
     // A restart with another size and other ports is refused.
     cluster.signal('SIGTERM')
     expect((await cluster.ended()).code).toBe(0)
-    const other = await runHere(['cluster', 'dev', '--nodes', '3', '--base-port', '9', '--data-dir', folder.path])
+    const other = await runCommandInProcess([
+      'cluster',
+      'dev',
+      '--nodes',
+      '3',
+      '--base-port',
+      '9',
+      '--data-dir',
+      folder.path,
+    ])
     expect(other.stderr).toContain(`holds a cluster of --nodes 1 on --base-port ${port}`)
     expect(other.code).toBe(1)
   })
@@ -60,7 +69,7 @@ describe('the settings of cluster dev', () => {
     mkdirSync(`${folder.path}/m1`)
     writeFileSync(file, newerFormat)
 
-    const refused = await runHere(['cluster', 'dev', '--data-dir', folder.path])
+    const refused = await runCommandInProcess(['cluster', 'dev', '--data-dir', folder.path])
 
     expect(refused.stderr).toContain(`${file} has format version 2, but this release reads version 1`)
     expect(refused.code).toBe(1)
@@ -81,7 +90,7 @@ test.each([
     message: /"m1=rude": expected a member and an attack/,
   },
 ])('the flags $args are refused', async ({ args, message }) => {
-  const { code, stderr } = await runHere(['cluster', 'dev', ...args])
+  const { code, stderr } = await runCommandInProcess(['cluster', 'dev', ...args])
   expect(stderr).toMatch(message)
   expect(code).toBe(2)
 })

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts, isFree } from '../../../test/fixtures/ports.ts'
-import { run, runHere, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { run, runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
 import { startMemberProcess } from '../../../test/fixtures/start/member-process.ts'
 
 // Goal: the supervisor (the process of `synod cluster dev`) stops on Ctrl-C, or if a member cannot start, but not when
 // a member is killed later.
 //
-// `runHere` runs a `synod` command in this process, and `run` in a process of its own. `synod` starts a process, and
-// `said` waits until its output matches. `startMemberProcess` starts a separate cluster of one.
+// `run` runs a `synod` command in a process of its own. `synod` starts a process, and `said` waits until its output
+// matches. `startMemberProcess` starts a separate cluster of one.
 
 async function expectSecondCtrlCToStopAtOnce(supervisor: Running): Promise<void> {
   // Freeze a member, so that the graceful stop has to wait for it.
@@ -41,19 +41,21 @@ describe('cluster dev', () => {
     const port = await freePorts(6)
     const endpoints = [0, 2, 4].map((i) => `127.0.0.1:${port + i}`).join(',')
     const cluster = await startCluster(folder.path, port)
-    expect((await runHere(['put', 'a', '1', '--endpoints', endpoints])).stdout).toBe('OK\n')
+    expect((await runCommandInProcess(['put', 'a', '1', '--endpoints', endpoints])).stdout).toBe('OK\n')
 
     // Kill a follower: in the table, the leader's line has a word after the process ID.
     const [, pid] = await cluster.said(/pid (\d+) *\n/)
     process.kill(Number(pid), 'SIGKILL')
     await cluster.said(/was killed by SIGKILL: the others continue/)
-    expect((await runHere(['put', 'b', '2', '--endpoints', endpoints])).code).toBe(0)
+    expect((await runCommandInProcess(['put', 'b', '2', '--endpoints', endpoints])).code).toBe(0)
 
     // Ctrl-C stops the cluster gracefully, and a restart finds the data.
     cluster.signal('SIGINT')
     expect((await cluster.ended()).code).toBe(0)
     const again = await startCluster(folder.path, port)
-    expect((await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', endpoints])).stdout).toBe('a\nb\n')
+    expect((await runCommandInProcess(['get', '', '--prefix', '--keys-only', '--endpoints', endpoints])).stdout).toBe(
+      'a\nb\n',
+    )
 
     await expectSecondCtrlCToStopAtOnce(again)
     // The members outlive the supervisor briefly. Wait until the first one has released its port.

@@ -2,15 +2,14 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { main, run, runHere, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { main, run, runCommandInProcess, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { memberPids, ready, startCluster } from '../../../test/fixtures/start/dev-cluster.ts'
 
 // Goal: the supervisor (the process of `synod cluster dev`) reports the truth about its members, whatever else uses
 // their ports, and even if they are restarted by hand. Each member takes two ports, for clients and peers.
 //
 // `startCluster` starts the supervisor, by default with three members, and waits until it prints the line `ready`.
-// `said` waits until the output of a process matches. `runHere` runs a `synod` command in this process, and `run` in a
-// process of its own.
+// `said` waits until the output of a process matches. `run` runs a `synod` command in a process of its own.
 
 test('another cluster on the same ports is not mistaken for its own', async () => {
   using folder = temporaryFolder()
@@ -48,7 +47,7 @@ test('it still finds the leader after authentication is enabled', async () => {
   const cluster = await startCluster(folder.path, port, ['--nodes', '1', '--bcrypt-cost', '4'])
   for (const line of ['user add root:secret', 'user grant-role root root', 'auth enable']) {
     const flags = ['--endpoints', `127.0.0.1:${port}`, '--command-timeout', '60s']
-    expect(await runHere([...line.split(' '), ...flags])).toMatchObject({ code: 0 })
+    expect(await runCommandInProcess([...line.split(' '), ...flags])).toMatchObject({ code: 0 })
   }
 
   const [pid = 0] = memberPids(cluster)
@@ -101,8 +100,8 @@ test('for a member that has lost its disk, it prints the commands to replace it'
   // The printed commands remove the member, and add a replacement that can start.
   const [, remove = ''] = /npx synod (member remove .*)/.exec(cluster.stdout) ?? []
   const [, add = ''] = /npx synod (member add .*)/.exec(cluster.stdout) ?? []
-  expect(await runHere(remove.split(' '))).toMatchObject({ code: 0 })
-  const added = await runHere(add.split(' '))
+  expect(await runCommandInProcess(remove.split(' '))).toMatchObject({ code: 0 })
+  const added = await runCommandInProcess(add.split(' '))
   const [, start = ''] = /npx synod (start .*)/.exec(added.stdout) ?? []
   const replacement = synod([...start.replaceAll("'", '').split(' '), `--data-dir=${folder.path}/another`])
   onTestFinished(() => replacement.kill())
@@ -121,7 +120,7 @@ test('it keeps running and logging when its output is closed', async () => {
   const log = `${folder.path}/cluster.log`
   while (!existsSync(log) || !ready.test(readFileSync(log, 'utf8'))) await sleep(20)
 
-  expect((await runHere(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
+  expect((await runCommandInProcess(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
   cluster.signal('SIGTERM')
   expect(await cluster.ended()).toMatchObject({ code: 0, stderr: '' })
 })

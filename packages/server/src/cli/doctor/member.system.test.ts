@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { findingFor, runDoctor } from '../../../test/fixtures/doctor/run-doctor.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
@@ -68,7 +68,7 @@ test('a member that denies the request is reported as running', async () => {
   // A low `bcryptCost` makes logins fast.
   const { url } = await startedNode({ bcryptCost: 4 })
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
-    await runHere([...words.split(' '), '--endpoints', url])
+    await runCommandInProcess([...words.split(' '), '--endpoints', url])
 
   // The first user has no role, but may still ask for the member's status. The second has a wrong password.
   const cases = [

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Code, GrpcError } from 'synod/internal/grpc'
 import { encodeUtf8 } from 'synod/internal/core'
 import { range } from 'synod/internal/wire'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { agreedRange } from './agreement.ts'
 import type { Client } from '../client.ts'
 
@@ -10,8 +10,6 @@ import type { Client } from '../client.ts'
 // members that are tolerated: one of four, or two of seven. Before that, 2f + 1 endpoints must respond, to choose the
 // revision to read at. Method: fake endpoints, each with a fixed response. A "pitfall" is a known mistake, listed in
 // verify/pitfalls.md.
-//
-// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 /**
  * What a member responds: its latest revision, the key's value, and its ID, which defaults to its position from 1. A
@@ -85,7 +83,7 @@ test('pitfall I17: too few endpoints, responses or matching responses are report
 test('an address that is named twice is refused', async () => {
   const endpoints = '127.0.0.1:1,127.0.0.1:2,127.0.0.1:3,http://127.0.0.1:1/'
 
-  const { code, stderr } = await runHere(['get', 'k', '--agree', '--endpoints', endpoints])
+  const { code, stderr } = await runCommandInProcess(['get', 'k', '--agree', '--endpoints', endpoints])
 
   expect(stderr).toContain('names 127.0.0.1:1 more than once')
   expect(code).toBe(2)

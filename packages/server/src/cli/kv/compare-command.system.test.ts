@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { putOf } from 'synod/internal/store'
 import type { Operation } from 'synod/internal/store'
 
 // Goal: the exit code is 0 only if two clusters have the same data. Method: two nodes that differ in one thing.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
-// with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. A low `bcryptCost`
+// makes logins fast.
 
 const put = (key: string, value = 'v', lease = 0n): Operation => ({
   ...putOf(Buffer.from(key), Buffer.from(value)),
@@ -25,13 +25,17 @@ async function nodeWith(token: string, steps: readonly (string | Operation)[]): 
   const node = await startedNode({ initialClusterToken: token, bcryptCost: 4 })
   for (const step of steps) {
     if (typeof step !== 'string') node.etcd.member.store.apply(step)
-    else expect(await runHere([...step.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
+    else expect(await runCommandInProcess([...step.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
   }
   return node
 }
 
-async function compare(source: OneNode, destination: OneNode, ...flags: string[]): ReturnType<typeof runHere> {
-  return runHere(['compare', destination.url, '--endpoints', source.url, ...flags])
+async function compare(
+  source: OneNode,
+  destination: OneNode,
+  ...flags: string[]
+): ReturnType<typeof runCommandInProcess> {
+  return runCommandInProcess(['compare', destination.url, '--endpoints', source.url, ...flags])
 }
 
 const addRoot = ['user add root:pw', 'user grant-role root root']

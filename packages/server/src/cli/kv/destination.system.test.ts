@@ -2,13 +2,12 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: an error names the flags of the cluster that caused it. Method: one running node, and one side that fails.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
-// with the real API, but with a fake replica in place of a cluster.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster.
 
 /** Responds to plaintext with an alert, as a TLS server may. */
 async function tlsEndpoint(): Promise<string> {
@@ -27,7 +26,7 @@ async function tlsEndpoint(): Promise<string> {
 
 describe.each(['compare', 'make-mirror'])('%s', (command) => {
   const errorOf = async (source: string, destination: string, ...flags: string[]): Promise<string> =>
-    (await runHere([command, destination, '--endpoints', source, ...flags])).stderr
+    (await runCommandInProcess([command, destination, '--endpoints', source, ...flags])).stderr
 
   test('names the side that is not running', async () => {
     const { url } = await startedNode()

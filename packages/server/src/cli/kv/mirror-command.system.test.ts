@@ -1,19 +1,18 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere, synod } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the destination gets every key, and then every change. Method: run `synod make-mirror` as a process between two
 // nodes. An empty store has revision 1, and each write adds one.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
-// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
-// place of a cluster. A low `bcryptCost` makes logins fast.
+// `synod` starts a process, and `said` waits until its output matches. `startedNode` gives a server with the real API,
+// but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
 /** Runs a command that must succeed, and returns its output. */
 async function runAt({ url }: OneNode, command: string, ...words: readonly string[]): Promise<string> {
-  const { stdout, stderr } = await runHere([command, '--endpoints', url, ...words])
+  const { stdout, stderr } = await runCommandInProcess([command, '--endpoints', url, ...words])
   expect(stderr).toBe('')
   return stdout
 }
@@ -95,7 +94,12 @@ test('changes that were compacted are not skipped', async () => {
 })
 
 test('a missing TLS file for the destination is reported with its --dest- flag', async () => {
-  const { code, stderr } = await runHere(['make-mirror', 'https://127.0.0.1:1', '--dest-cacert', 'missing.crt'])
+  const { code, stderr } = await runCommandInProcess([
+    'make-mirror',
+    'https://127.0.0.1:1',
+    '--dest-cacert',
+    'missing.crt',
+  ])
 
   expect(code).toBe(1)
   expect(stderr).toContain('--dest-cacert missing.crt cannot be read')
@@ -106,7 +110,7 @@ test('logs in at the destination with --dest-user', async () => {
   const to = await startedNode({ bcryptCost: 4 })
   await runAt(from, 'put', 'a', '1')
   for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
-    await runHere([...words.split(' '), '--endpoints', to.url])
+    await runCommandInProcess([...words.split(' '), '--endpoints', to.url])
 
   const flags = ['--endpoints', from.url, '--dest-user', 'root']
   const running = synod(['make-mirror', to.url, ...flags], { env: { SYNOD_DEST_PASSWORD: 'pw' } })
@@ -118,7 +122,9 @@ test('logs in at the destination with --dest-user', async () => {
 test('--dest-user without a name is rejected', async () => {
   const [from, to] = await twoClusters()
 
-  expect(await runHere(['make-mirror', to.url, '--endpoints', from.url, '--dest-user', ':pw'])).toMatchObject({
+  expect(
+    await runCommandInProcess(['make-mirror', to.url, '--endpoints', from.url, '--dest-user', ':pw']),
+  ).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--dest-user: expected name:password'),
   })

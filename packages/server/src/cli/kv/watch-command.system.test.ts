@@ -1,15 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere, synod } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: `synod watch` prints the same as etcdctl, and resumes without a gap when its member fails. Method: run it as a
 // process against two members that get the same writes.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
-// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
-// place of a cluster.
+// `synod` starts a process, and `said` waits until its output matches. `startedNode` gives a server with the real API,
+// but with a fake replica in place of a cluster.
 
 function startWatch(...args: readonly string[]): Running {
   const running = synod(['watch', ...args])
@@ -18,7 +17,7 @@ function startWatch(...args: readonly string[]): Running {
 }
 
 async function runAtEach(nodes: readonly OneNode[], ...words: readonly string[]): Promise<void> {
-  for (const { url } of nodes) expect((await runHere([...words, '--endpoints', url])).stderr).toBe('')
+  for (const { url } of nodes) expect((await runCommandInProcess([...words, '--endpoints', url])).stderr).toBe('')
 }
 
 test('changes are printed as they happen, and from another member when the first one is lost', async () => {
@@ -62,7 +61,7 @@ test('a compacted revision is rejected, and the error names the oldest available
   const ignoreOutcome = { applied: () => {}, readable: () => {}, failed: () => {} }
   node.etcd.member.submit({ type: 'compact', revision: 3, physical: false }, ignoreOutcome)
 
-  expect(await runHere(['watch', 'k', '--rev', '2', '--endpoints', node.url])).toMatchObject({
+  expect(await runCommandInProcess(['watch', 'k', '--rev', '2', '--endpoints', node.url])).toMatchObject({
     code: 1,
     stderr: 'synod: revision 2 was compacted: the oldest that can be watched is 3 (--rev 3)\n',
   })
@@ -84,7 +83,7 @@ test('a watch without permission fails with the same message as other commands',
   await runAtEach([node], 'user', 'grant-role', 'root', 'root')
   await runAtEach([node], 'auth', 'enable')
 
-  expect(await runHere(['watch', 'k', '--user', 'guest:secret', '--endpoints', node.url])).toMatchObject({
+  expect(await runCommandInProcess(['watch', 'k', '--user', 'guest:secret', '--endpoints', node.url])).toMatchObject({
     code: 1,
     stderr: 'synod: etcdserver: permission denied\n',
   })

@@ -1,17 +1,16 @@
 import { expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import type { Ended } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the lease commands print the same as etcdctl. Method: run them in sequence against one node.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
-// with the real API, but with a fake replica in place of a cluster.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster.
 
 /** Starts a node, and returns a function that runs a command against it. */
 async function startNodeWithCli(): Promise<(...words: readonly string[]) => Promise<Ended>> {
   const { url } = await startedNode()
-  return async (...words) => runHere([...words, '--endpoints', url])
+  return async (...words) => runCommandInProcess([...words, '--endpoints', url])
 }
 
 test('a lease is granted, renewed and listed, and revoking it deletes its keys', async () => {
@@ -51,7 +50,7 @@ test('with --json each response is an object', async () => {
 })
 
 test('an invalid ID is rejected', async () => {
-  expect(await runHere(['lease', 'revoke', 'xyz'])).toMatchObject({
+  expect(await runCommandInProcess(['lease', 'revoke', 'xyz'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('<id>: xyz: expected a lease id'),
   })

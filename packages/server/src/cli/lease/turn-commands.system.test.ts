@@ -1,16 +1,15 @@
 import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { runHere, synod } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: only one process holds a lock or leadership, and it is released at once when that process stops. Method: run
 // the commands as processes, and stop them as Ctrl-C does.
 //
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
-// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
-// place of a cluster.
+// `synod` starts a process, and `said` waits until its output matches. `startedNode` gives a server with the real API,
+// but with a fake replica in place of a cluster.
 
 function startCommand([command = '', ...words]: readonly string[], url: string): Running {
   const running = synod([command, '--endpoints', url, ...words])
@@ -20,7 +19,7 @@ function startCommand([command = '', ...words]: readonly string[], url: string):
 
 /** All keys. Each process that holds or waits for a lock or an election has one, named NAME/LEASE_ID. */
 async function keysAt(url: string): Promise<string[]> {
-  const { stdout } = await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', url])
+  const { stdout } = await runCommandInProcess(['get', '', '--prefix', '--keys-only', '--endpoints', url])
   return stdout.split('\n').filter((line) => line !== '')
 }
 
@@ -55,7 +54,7 @@ test('a process whose lease expired while it waited does not get the lock', asyn
   await holder.said(/^L\/[0-9a-f]+\n\n/)
 
   // The command does not exist, so an attempt to run it would give another error.
-  const waiting = runHere(['lock', 'L', '--ttl', '600', '--endpoints', node.url, 'no-such-command'])
+  const waiting = runCommandInProcess(['lock', 'L', '--ttl', '600', '--endpoints', node.url, 'no-such-command'])
   const leases = () => [...node.etcd.member.store.leases.values()]
   // The waiter has queued up once its lease has a key too.
   while (leases().filter(({ keys }) => keys.size > 0).length < 2) await new Promise(setImmediate)
@@ -72,7 +71,7 @@ test('a process whose lease expired while it waited does not get the lock', asyn
 test('a command that cannot be started leaves no lock behind', async () => {
   const { url } = await startedNode()
 
-  expect(await runHere(['lock', 'L', 'no-such-command', '--endpoints', url])).toMatchObject({
+  expect(await runCommandInProcess(['lock', 'L', 'no-such-command', '--endpoints', url])).toMatchObject({
     code: 127,
     stderr: 'synod: no-such-command cannot be run: command not found\n',
   })
@@ -87,7 +86,7 @@ test('a command is terminated when its lock may have been lost', async () => {
   )
   const [, lease = ''] = await lockHolder.said(/^L\/([0-9a-f]+)\n/)
 
-  await runHere(['lease', 'revoke', lease, '--endpoints', url])
+  await runCommandInProcess(['lease', 'revoke', lease, '--endpoints', url])
 
   const { code, stderr } = await lockHolder.ended()
   expect(stderr).toContain('synod: terminating the command: the lease was lost: ')

@@ -5,14 +5,14 @@ import { startServer } from '../../member/server.ts'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { configFor, silent } from '../../../test/fixtures/one-node.ts'
 import { despiteSpawns, freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { emptyFolder } from '../../../test/fixtures/snapshots/empty-folder.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // `synod snapshot restore` creates a new cluster's data directory from a snapshot of a running cluster.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster. `EtcdClient` takes and returns keys and values in base64.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. `EtcdClient` takes and
+// returns keys and values in base64.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -27,7 +27,7 @@ async function saveSnapshotOf40Keys(): Promise<string> {
 
   const file = join(emptyFolder(), 'backup.db')
   const writes = Promise.all(Array.from({ length: 40 }, async (_, i) => put(i)))
-  expect(await runHere(['snapshot', 'save', file, '--endpoints', node.url])).toMatchObject({
+  expect(await runCommandInProcess(['snapshot', 'save', file, '--endpoints', node.url])).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`Snapshot saved at ${file}`),
   })
@@ -39,7 +39,7 @@ async function saveSnapshotOf40Keys(): Promise<string> {
 describe('a saved snapshot', () => {
   test.each(['raft', 'multi-paxos'] as const)('restores a cluster with %s', async (engine) => {
     const file = await saveSnapshotOf40Keys()
-    const status = await runHere(['snapshot', 'status', file, '--json'])
+    const status = await runCommandInProcess(['snapshot', 'status', file, '--json'])
     const summary = JSON.parse(status.stdout) as { revision: number }
     expect(summary).toMatchObject({ keys: 40, compacted: 0, leases: 0, leftOut: [] })
 
@@ -48,12 +48,15 @@ describe('a saved snapshot', () => {
     const flags = ['--name', 'm1', '--data-dir', dataDir, '--initial-cluster', initialCluster, '--engine', engine]
     const restore = ['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test']
 
-    expect(await runHere(restore)).toMatchObject({
+    expect(await runCommandInProcess(restore)).toMatchObject({
       code: 0,
       stdout: `Restored 40 keys at revision ${summary.revision} into ${dataDir}\n`,
     })
     // A second restore must not overwrite the directory.
-    expect(await runHere(restore)).toMatchObject({ code: 1, stderr: expect.stringMatching(/has data .*identity/) })
+    expect(await runCommandInProcess(restore)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/has data .*identity/),
+    })
 
     const port = await freePorts(1)
     const config = configFor('m1', { dataDir, initialCluster, engine, listenClientUrls: `http://127.0.0.1:${port}` })
@@ -83,7 +86,7 @@ describe('a restore', () => {
     const file = join(emptyFolder(), 'file')
     writeFileSync(file, 'no snapshot')
     const restore = async (...flags: readonly string[]): Promise<unknown> =>
-      runHere(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])
+      runCommandInProcess(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])
 
     expect(await restore()).toMatchObject({ code: 1, stderr: expect.stringContaining('is not a snapshot') })
     for (const alone of [['--mark-compacted'], ['--bump-revision', '5']])
@@ -105,12 +108,12 @@ describe('a restore', () => {
     writeFileSync(config, `name: a\ndata-dir: ${path}/a\n${cluster}\nlog-level: warn\n`)
     const restore = ['snapshot', 'restore', file, '--config-file', config]
 
-    expect((await runHere(restore)).stdout).toContain(`into ${path}/a\nRestore the same file for b too`)
-    const other = await runHere([...restore, '--name', 'b', '--data-dir', `${path}/b`])
+    expect((await runCommandInProcess(restore)).stdout).toContain(`into ${path}/a\nRestore the same file for b too`)
+    const other = await runCommandInProcess([...restore, '--name', 'b', '--data-dir', `${path}/b`])
     expect(other.stdout).toContain(`into ${path}/b\nRestore the same file for a too`)
 
     writeFileSync(config, 'nmae: a\n')
-    expect(await runHere(restore)).toMatchObject({
+    expect(await runCommandInProcess(restore)).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('line 1: nmae is unknown'),
     })

@@ -4,21 +4,21 @@ import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere, synod } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod } from '../../../test/fixtures/processes.ts'
 import { emptyFolder } from '../../../test/fixtures/snapshots/empty-folder.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // A `synod snapshot save` that fails or is interrupted says why, and leaves no partial file.
 //
-// `runHere` runs a `synod` command in this process, and `synod` starts it as a process. `startedNode` gives a server
-// with the real API, but with a fake replica in place of a cluster.
+// `synod` starts a command as a process. `startedNode` gives a server with the real API, but with a fake replica in
+// place of a cluster.
 
 test('a directory that does not exist is named', async () => {
   const missing = join(emptyFolder(), 'missing')
   const file = join(missing, 'x.db')
   const { url } = await startedNode()
 
-  expect(await runHere(['snapshot', 'save', file, '--endpoints', url])).toMatchObject({
+  expect(await runCommandInProcess(['snapshot', 'save', file, '--endpoints', url])).toMatchObject({
     code: 1,
     stderr: `synod: ${file} cannot be written: there is no directory ${missing}\n`,
   })
@@ -26,7 +26,7 @@ test('a directory that does not exist is named', async () => {
 
 test('Ctrl-C during a download removes the partial file', async () => {
   const node = await startedNode()
-  await runHere(['put', 'large', 'v'.repeat(1_000_000), '--endpoints', node.url])
+  await runCommandInProcess(['put', 'large', 'v'.repeat(1_000_000), '--endpoints', node.url])
 
   // This proxy stops forwarding in the middle of the snapshot.
   const proxy = createServer((client) => {
@@ -64,11 +64,11 @@ test('an unwritable file or an unresponsive member leaves no partial file', asyn
   const path = emptyFolder()
   const file = join(path, 'backup.db')
   const endpoints = ['--endpoints', `127.0.0.1:${await freePorts(1)}`, '--command-timeout', '1s']
-  expect(await runHere(['snapshot', 'save', file, ...endpoints])).toMatchObject({ code: 1 })
+  expect(await runCommandInProcess(['snapshot', 'save', file, ...endpoints])).toMatchObject({ code: 1 })
 
   const node = await startedNode()
   const missing = join(path, 'missing', 'backup.db')
-  expect(await runHere(['snapshot', 'save', missing, '--endpoints', node.url])).toMatchObject({
+  expect(await runCommandInProcess(['snapshot', 'save', missing, '--endpoints', node.url])).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('cannot be written'),
   })

@@ -4,14 +4,14 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { emptyFolder } from '../../../test/fixtures/snapshots/empty-folder.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // `synod snapshot save` takes a snapshot from a member without a quorum only if `--serializable` allows stale data.
 //
-// `runHere` runs a `synod` command in this process. `startedNode` gives a server with the real API, but with a fake
-// replica in place of a cluster: a test sets the fields of `replica` to simulate failures.
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster: a test sets the fields
+// of `replica` to simulate failures.
 
 /** A member that has stored this many keys and run these commands, and has then lost contact with the others. */
 async function partitionedNode({
@@ -25,14 +25,14 @@ async function partitionedNode({
   const node = await startedNode({ bcryptCost: 4 })
   const puts = Array.from({ length: keys }, (_, i) => `put k${i} v`)
   for (const words of [...puts, ...commands])
-    expect(await runHere([...words.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
+    expect(await runCommandInProcess([...words.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
   node.replica.failure = noLeader
   node.replica.leader = undefined
   return node
 }
 
 async function keysIn(file: string): Promise<number> {
-  const { stdout } = await runHere(['snapshot', 'status', file, '--json'])
+  const { stdout } = await runCommandInProcess(['snapshot', 'status', file, '--json'])
   return (JSON.parse(stdout) as { keys: number }).keys
 }
 
@@ -52,12 +52,12 @@ describe('without a quorum', () => {
   test('save skips the partitioned endpoint and uses one that is current', async () => {
     const stale = await partitionedNode({ keys: 1 })
     const current = await startedNode()
-    for (const key of ['a', 'b']) await runHere(['put', key, 'v', '--endpoints', current.url])
+    for (const key of ['a', 'b']) await runCommandInProcess(['put', key, 'v', '--endpoints', current.url])
     const file = join(emptyFolder(), 'backup.db')
 
     for (const flags of [[], ['--serializable']]) {
       const save = ['snapshot', 'save', file, '--endpoints', `${stale.url},${current.url}`, ...flags]
-      expect(await runHere(save)).toMatchObject({ code: 0, stderr: '' })
+      expect(await runCommandInProcess(save)).toMatchObject({ code: 0, stderr: '' })
       expect(await keysIn(file)).toBe(2)
     }
   })
@@ -69,10 +69,13 @@ describe('without a quorum', () => {
     const file = join(path, 'backup.db')
     const save = ['snapshot', 'save', file, '--endpoints', `${older.url},${newer.url}`]
 
-    expect(await runHere(save)).toMatchObject({ code: 1, stderr: expect.stringContaining('pass --serializable') })
+    expect(await runCommandInProcess(save)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('pass --serializable'),
+    })
     expect(readdirSync(path)).toEqual([])
 
-    const saved = await runHere([...save, '--serializable', '--json'])
+    const saved = await runCommandInProcess([...save, '--serializable', '--json'])
     expect(saved).toMatchObject({ code: 0, stderr: expect.stringMatching(/may be stale.* at revision 4/) })
     expect(JSON.parse(saved.stdout)).toMatchObject({ endpoint: newer.url, possiblyStale: true })
     expect(await keysIn(file)).toBe(3)
@@ -87,11 +90,11 @@ describe('without a quorum', () => {
     const save = ['snapshot', 'save', file, '--endpoints', node.url, '--serializable']
 
     for (const user of [[], ['--user', 'root:wrong'], ['--user', 'web:pw']]) {
-      expect(await runHere([...save, ...user])).toMatchObject({ code: 1 })
+      expect(await runCommandInProcess([...save, ...user])).toMatchObject({ code: 1 })
       expect(existsSync(file)).toBe(false)
     }
 
-    expect(await runHere([...save, '--user', 'root:pw'])).toMatchObject({ code: 0 })
+    expect(await runCommandInProcess([...save, '--user', 'root:pw'])).toMatchObject({ code: 0 })
     expect(await keysIn(file)).toBe(1)
   })
 })

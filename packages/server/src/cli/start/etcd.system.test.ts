@@ -2,13 +2,13 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { takeEtcdFlags } from '../../config/etcd/apply-etcd-flags.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { etcdOptions } from './etcd.ts'
 
 // A command line and an environment that were written for etcd give the same settings under `synod etcd`. No member is
-// started. `runHere` runs a `synod` command in this process, and returns its exit code and output.
+// started.
 
 /** The settings that `synod etcd` derives from a command line and an environment. `ignored` lists its warnings. */
 async function settings(line: string, environment: Readonly<Record<string, string>> = {}): Promise<StartOptions> {
@@ -25,8 +25,13 @@ test("the defaults are etcd's", async () => {
 })
 
 test('--version and -h work as in etcd', async () => {
-  expect((await runHere(['etcd', '--version'])).stdout).toMatch(/^etcd Version: 3\.\d+\.\d+\nSynod Version: /)
-  expect(await runHere(['etcd', '-h'])).toMatchObject({ code: 0, stdout: expect.stringContaining('ETCD_*') })
+  expect((await runCommandInProcess(['etcd', '--version'])).stdout).toMatch(
+    /^etcd Version: 3\.\d+\.\d+\nSynod Version: /,
+  )
+  expect(await runCommandInProcess(['etcd', '-h'])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('ETCD_*'),
+  })
 })
 
 test("flags follow Go's rules", async () => {
@@ -108,6 +113,6 @@ test('the name in a configuration file takes precedence over --name', async () =
   using folder = temporaryFolder()
   const file = join(folder.path, 'etcd.yaml')
   writeFileSync(file, 'name: "a/b"')
-  const { stderr } = await runHere(['etcd', '--name=a'], { ETCD_CONFIG_FILE: file })
+  const { stderr } = await runCommandInProcess(['etcd', '--name=a'], { ETCD_CONFIG_FILE: file })
   expect(stderr).toMatch(/^synod: --name: "a\/b"/)
 })

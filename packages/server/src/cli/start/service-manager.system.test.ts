@@ -2,15 +2,14 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { canUse } from '../../../../../scripts/programs.ts'
 import { freePorts } from '../../../test/fixtures/ports.ts'
-import { runHere, Running, synod } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, Running, synod } from '../../../test/fixtures/processes.ts'
 import { fakeSystemd, silent } from '../../../test/fixtures/start/fake-systemd.ts'
 import { ServiceManager } from './service-manager.ts'
 
 // systemd gets READY=1 when clients are served, and STOPPING=1 when the member stops. Most tests record the messages
 // with a fake `systemd-notify`. `npm run deployment:check` uses the real systemd.
 //
-// `runHere` runs a `synod` command in this process. `synod` starts a process, and `said` waits until its output
-// matches.
+// `synod` starts a process, and `said` waits until its output matches.
 
 test('a member that runs as a service reports when it is ready and when it stops, and outlives SIGHUP', async () => {
   const { env, messages, path } = fakeSystemd()
@@ -25,7 +24,7 @@ test('a member that runs as a service reports when it is ready and when it stops
 
   // After SIGHUP, the member still serves, and has not reported that it stops.
   member.child.kill('SIGHUP')
-  expect(await runHere(['put', 'a', 'b', `--endpoints=127.0.0.1:${port}`])).toMatchObject({ code: 0 })
+  expect(await runCommandInProcess(['put', 'a', 'b', `--endpoints=127.0.0.1:${port}`])).toMatchObject({ code: 0 })
   expect(messages()).toHaveLength(1)
 
   member.child.kill('SIGTERM')

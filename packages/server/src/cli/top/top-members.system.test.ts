@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { cellsOf, realMember } from '../../../test/fixtures/top/top-output.ts'
 
-// Which members `synod top` reports on, and how it names them. `runHere` runs a `synod` command in this process.
-// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. `realMember` starts
-// the real one-member cluster of m1, and returns a function that runs a command against it.
+// Which members `synod top` reports on, and how it names them. `startedNode` gives a server with the real API, but with
+// a fake replica in place of a cluster. `realMember` starts the real one-member cluster of m1, and returns a function
+// that runs a command against it.
 
 test('counts a member once, and fails if a member is missing', async () => {
   const { url } = await startedNode()
@@ -15,7 +15,7 @@ test('counts a member once, and fails if a member is missing', async () => {
   const stoppedUrl = stopped.url
   await stopped.stop()
 
-  const { code, stdout, stderr } = await runHere(['top', '--endpoints', [stoppedUrl, url, url].join()])
+  const { code, stdout, stderr } = await runCommandInProcess(['top', '--endpoints', [stoppedUrl, url, url].join()])
 
   expect(stdout).toMatch(/^Load on 1 member [^]*No keys are stored/)
   expect(stderr).toContain(`a member's load is not included: ${stoppedUrl}`)
@@ -32,7 +32,7 @@ test('shows which member carries the load', async () => {
   watch.send({ createRequest: { key: btoa('a') } })
   await watch.next()
 
-  const { stdout } = await runHere(['top', '--endpoints', `${idle.url},${busy.url}`])
+  const { stdout } = await runCommandInProcess(['top', '--endpoints', `${idle.url},${busy.url}`])
 
   // Compare the first and the last column of the table of members.
   const [, membersTable] = stdout.split('\n\n')

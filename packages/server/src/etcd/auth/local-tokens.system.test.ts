@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { noLeader } from '../../../test/fixtures/one-node.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: a login without a quorum gives no more access than the password does. Such a login returns a "local token",
@@ -16,7 +16,7 @@ const invalidToken = { error: { message: 'etcdserver: invalid auth token' } }
 async function withoutQuorum(): Promise<{ node: OneNode; client: EtcdClient; token: string }> {
   const node = await startedNode({ bcryptCost: 4 })
   for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
-    await runHere([...words.split(' '), '--endpoints', node.url])
+    await runCommandInProcess([...words.split(' '), '--endpoints', node.url])
 
   node.replica.failure = noLeader
 

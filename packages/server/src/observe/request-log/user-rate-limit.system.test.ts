@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { bytes, DirectCalls } from '../../../test/fixtures/direct-calls.ts'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { silent } from '../../../test/fixtures/one-node.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { etcdRoutes } from '../../etcd/routes.ts'
@@ -119,8 +119,8 @@ test('a real member rejects a limited write with the reason, limits streamed ran
     client.close()
     await node.stop()
   })
-  const synod = async (line: string): ReturnType<typeof runHere> =>
-    runHere([...line.split(' '), '--endpoints', node.url])
+  const synod = async (line: string): ReturnType<typeof runCommandInProcess> =>
+    runCommandInProcess([...line.split(' '), '--endpoints', node.url])
 
   await client.call('KV/Put', { key: btoa('k'), value: btoa('x'.repeat(1024 * 1024)) })
   const setUpUsers = [

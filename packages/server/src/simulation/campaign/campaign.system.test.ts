@@ -1,7 +1,7 @@
 import { present } from 'synod/internal/core'
 import type { Bottleneck } from 'synod/internal/simulator'
 import { describe, expect, test } from 'vitest'
-import { run, runHere } from '../../../test/fixtures/processes.ts'
+import { run, runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { simulateSeed } from '../../../test/fixtures/simulation/campaign-runs.ts'
 import { guarantees, type Guarantee } from './guarantees.ts'
 import { planOf } from './plan.ts'
@@ -103,7 +103,7 @@ describe('synod simulate server', () => {
   })
 
   test('refuses a flag that applies only to protocols', async () => {
-    const { code, stderr } = await runHere(['simulate', 'server', '--svg', 'plot.svg'])
+    const { code, stderr } = await runCommandInProcess(['simulate', 'server', '--svg', 'plot.svg'])
 
     expect(code).toBe(2)
     expect(stderr).toContain('--svg cannot be used with server')

@@ -1,14 +1,14 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 
 // Goal: `synod chain attack` prints exact and measured figures, and rejects invalid input. Method: the command with a
 // few samples. The library's laws.test.ts checks that the measurements are correct.
 
 /** Runs the command, and returns the lines that it prints. */
 async function attack(...words: readonly string[]): Promise<readonly string[]> {
-  const { stdout, stderr } = await runHere(['chain', 'attack', ...words])
+  const { stdout, stderr } = await runCommandInProcess(['chain', 'attack', ...words])
   return `${stdout}${stderr}`.trimEnd().split('\n')
 }
 

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { fileWith, temporaryPath } from '../../../test/fixtures/study/temporary-path.ts'
-import { main, run, runHere, Running } from '../../../test/fixtures/processes.ts'
+import { main, run, runCommandInProcess, Running } from '../../../test/fixtures/processes.ts'
 import { linearizableFile, staleReadFile } from '../../../test/fixtures/study/recorded-histories.ts'
 
 // `synod check` rejects invalid arguments and input with exit code 2, and never passes control characters from a file
-// on to the terminal. `runHere` runs the command in this process, and `run` and `Running` start a new one.
+// on to the terminal. `run` and `Running` start the command as a new process.
 
 test.each([
   { args: ['no-such-file'], message: /no-such-file cannot be read: ENOENT/ },
@@ -28,7 +28,7 @@ test.each([
   { args: [staleReadFile, '--html', staleReadFile], message: /is the history itself/ },
   { args: [], message: /missing required argument 'file'/ },
 ])('the invalid arguments $args exit with 2', async ({ args, message }) => {
-  const { code, stdout, stderr } = await runHere(['check', ...args])
+  const { code, stdout, stderr } = await runCommandInProcess(['check', ...args])
 
   expect(stderr).toMatch(message)
   // The search did not start.
@@ -37,7 +37,7 @@ test.each([
 })
 
 test.runIf(existsSync('/dev/zero'))('endless input from a device exits with 2', async () => {
-  const { code, stderr } = await runHere(['check', '/dev/zero'])
+  const { code, stderr } = await runCommandInProcess(['check', '/dev/zero'])
 
   expect(stderr).toMatch(/more than 256 MB, and no more is read\. .* a shorter run or fewer keys/)
   expect(code).toBe(2)
@@ -57,7 +57,7 @@ const headerWithControlCharacters = '{"synod":"history","version":1,"model":"reg
 test('a history without events gets no verdict', async () => {
   const path = fileWith('empty.jsonl', `${readFileSync(linearizableFile, 'utf8')}${headerWithControlCharacters}`)
 
-  const { code, stdout, stderr } = await runHere(['check', path])
+  const { code, stdout, stderr } = await runCommandInProcess(['check', path])
 
   expect(stderr).toContain(String.raw`a\u001b[2J\u000ab: there is nothing to check`)
   expect(stdout).toBe('')
@@ -69,7 +69,7 @@ test('the name of a history is escaped', async () => {
   // The file has two histories, because only then is each printed with its name.
   const path = fileWith('named.jsonl', history.repeat(2))
 
-  const { stdout } = await runHere(['check', path])
+  const { stdout } = await runCommandInProcess(['check', path])
 
   expect(stdout).toContain(String.raw`✓ a\u001b[2J\u000ab (model: register)`)
 })
@@ -79,7 +79,7 @@ test('a binary file is reported without sending control characters to the termin
   const bytes = Uint8Array.from({ length: 2000 }, (_, i) => (i * 7) % 128)
   const path = fileWith('binary', bytes)
 
-  const { code, stderr } = await runHere(['check', path])
+  const { code, stderr } = await runCommandInProcess(['check', path])
 
   expect(code).toBe(2)
   // `\p{Cc}` matches a control character.
@@ -99,11 +99,11 @@ test('invalid UTF-8 is rejected, because two values could otherwise decode to th
 
   // As UTF-8, the two values differ.
   writeFileSync(path, lines.join('\n'))
-  expect((await runHere(['check', path])).code).toBe(1)
+  expect((await runCommandInProcess(['check', path])).code).toBe(1)
 
   // As Latin-1, both are invalid UTF-8.
   writeFileSync(path, lines.join('\n'), 'latin1')
-  const { code, stderr } = await runHere(['check', path])
+  const { code, stderr } = await runCommandInProcess(['check', path])
   const offset = lines.join('\n').indexOf('ä')
   expect(stderr).toContain(`history.jsonl: line 2: expected UTF-8, found the byte 0xe4 at offset ${offset} of the file`)
   expect(code).toBe(2)

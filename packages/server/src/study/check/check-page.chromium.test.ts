@@ -6,7 +6,7 @@ import { chromium } from 'playwright'
 import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 
 // Opens the timeline of `synod check --html` in a real browser, at phone and desktop sizes. The violation must be
 // visible at once, and every operation reachable by pointer and by keyboard. Each client has a lane, in which each of
@@ -20,7 +20,7 @@ const file = join(folder, 'picture.html')
 let browser: Browser
 
 beforeAll(async () => {
-  await runHere(['check', history, '--html', file])
+  await runCommandInProcess(['check', history, '--html', file])
   browser = await chromium.launch(chromiumOptions())
 })
 
@@ -180,7 +180,7 @@ test("a client's back-to-back operations do not overlap, even with zero duration
   const header = { synod: 'history', version: 1, model: 'register' }
   writeFileSync(adjacent, [header, ...lines].map((line) => JSON.stringify(line)).join('\n'))
 
-  await runHere(['check', adjacent, '--html', join(folder, 'adjacent.html')])
+  await runCommandInProcess(['check', adjacent, '--html', join(folder, 'adjacent.html')])
   const page = await browser.newPage()
   onTestFinished(() => page.close())
   await page.goto(pathToFileURL(join(folder, 'adjacent.html')).href)

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { fileWith, temporaryPath } from '../../../test/fixtures/study/temporary-path.ts'
 import { Recorder, writeHistory } from 'synod/internal/history'
 import type { StoreOperation, StoreResult } from 'synod/internal/history'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { staleReadFile } from '../../../test/fixtures/study/recorded-histories.ts'
 import type { Picture } from '../picture/page.ts'
 
@@ -19,7 +19,7 @@ describe('the timeline', () => {
   test('is one file that fetches nothing', async () => {
     const path = temporaryPath('page.html')
 
-    const { code } = await runHere(['check', staleReadFile, '--html', path])
+    const { code } = await runCommandInProcess(['check', staleReadFile, '--html', path])
 
     expect(code).toBe(1)
     const page = readFileSync(path, 'utf8')
@@ -45,7 +45,7 @@ describe('the timeline', () => {
 
     const path = fileWith('<evil>.jsonl', writeHistory(recorder.history()))
 
-    const { code, stdout } = await runHere(['check', path, '--html', `${path}.html`])
+    const { code, stdout } = await runCommandInProcess(['check', path, '--html', `${path}.html`])
 
     expect(code).toBe(1)
     // A terminal obeys escape sequences.

@@ -2,13 +2,12 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { fileWith } from '../../../test/fixtures/study/temporary-path.ts'
-import { main, run, runHere, Running, synod } from '../../../test/fixtures/processes.ts'
+import { main, run, runCommandInProcess, Running, synod } from '../../../test/fixtures/processes.ts'
 import { histories, linearizableFile, staleReadFile } from '../../../test/fixtures/study/recorded-histories.ts'
 import { checkFile } from './check.ts'
 
 // The exit code of `synod check` is its verdict: 0 for linearizable, 1 for not linearizable, and 2 for no verdict. No
-// other failure may be mistaken for a verdict. `runHere` runs the command in this process, and `run`, `synod` and
-// `Running` start a new one.
+// other failure may be mistaken for a verdict. `run`, `synod` and `Running` start the command as a new process.
 
 /** A linearizable history whose search needs more than a few megabytes. */
 const memoryHungryFile: string = join(histories, 'appends-right.jsonl')
@@ -29,14 +28,14 @@ test('an internal error exits with 2, without a stack trace', async () => {
 })
 
 test('a linearizable history exits with 0', async () => {
-  expect(await runHere(['check', linearizableFile])).toMatchObject({
+  expect(await runCommandInProcess(['check', linearizableFile])).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^linearizable: \d+ operations/) as string,
   })
 })
 
 test('a violation exits with 1, and prints the proof and the command for a timeline', async () => {
-  const { code, stdout } = await runHere(['check', staleReadFile])
+  const { code, stdout } = await runCommandInProcess(['check', staleReadFile])
 
   expect(code).toBe(1)
   expect(stdout).toContain('No order explains read → null by client 1')
@@ -46,7 +45,7 @@ test('a violation exits with 1, and prints the proof and the command for a timel
 })
 
 test('a search that reaches a limit exits with 2, and names the limit', async () => {
-  const { code, stdout } = await runHere(['check', memoryHungryFile, '--max-memory', '2'])
+  const { code, stdout } = await runCommandInProcess(['check', memoryHungryFile, '--max-memory', '2'])
 
   expect(code).toBe(2)
   expect(stdout).toMatch(/^unknown: the memory limit was reached/)
@@ -55,7 +54,7 @@ test('a search that reaches a limit exits with 2, and names the limit', async ()
 test('of several histories, the worst verdict counts', async () => {
   const both = fileWith('both.jsonl', staleThenLinearizable)
 
-  const { code, stdout } = await runHere(['check', both])
+  const { code, stdout } = await runCommandInProcess(['check', both])
 
   expect(code).toBe(1)
   expect(stdout.match(/^[✓✗] /gm)).toEqual(['✗ ', '✓ '])
@@ -92,7 +91,7 @@ test.runIf(existsSync('/dev/full'))('the exit code is unchanged if the output go
 })
 
 test.runIf(existsSync('/dev/full'))('the exit code is unchanged if the timeline cannot be written', async () => {
-  const { code, stdout, stderr } = await runHere(['check', staleReadFile, '--html', '/dev/full'])
+  const { code, stdout, stderr } = await runCommandInProcess(['check', staleReadFile, '--html', '/dev/full'])
 
   expect(stdout).toContain('No order explains')
   expect(stderr).toMatch(/^synod: the timeline cannot be written to \/dev\/full: ENOSPC/)

@@ -2,13 +2,13 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { sourceOf } from '../../../test/fixtures/exercises/variants.ts'
-import { runHere, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { packagePath } from '../../base/package-files.ts'
 
 // Goal: `synod exercise` writes a skeleton, loads a solution, and explains what goes wrong without harming the
 // student's files. Method: run the command in temporary projects. checks.sim.test.ts tests the checks themselves.
-// `sourceOf` returns the text of a correct solution, with optional replacements. `runHere` runs a command in this
-// process, and `exercise` starts a new one in the project's folder.
+// `sourceOf` returns the text of a correct solution, with optional replacements. `exercise` starts the command as a new
+// process in the project's folder.
 
 /** Creates a project with these files, in which synod is installed. */
 function project(files: Readonly<Record<string, string>> = {}): string {
@@ -42,13 +42,16 @@ test.each([
   { args: ['raft', 'missing.py'], message: /name a TypeScript file/ },
   { args: ['raft', 'missing/raft.mts'], message: /cannot be written/ },
 ])('exercise $args is refused', async ({ args, message }) => {
-  expect(await runHere(['exercise', ...args])).toMatchObject({ code: 2, stderr: expect.stringMatching(message) })
+  expect(await runCommandInProcess(['exercise', ...args])).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(message),
+  })
 })
 
 test('an existing file is never replaced by the skeleton', async () => {
   const file = join(project({ 'raft.mts': '// notes' }), 'raft.mts')
 
-  const { stderr } = await runHere(['exercise', 'raft', file])
+  const { stderr } = await runCommandInProcess(['exercise', 'raft', file])
 
   expect(stderr).toContain('has no `export class Raft`')
   expect(readFileSync(file, 'utf8')).toBe('// notes')
@@ -59,7 +62,7 @@ for (const [name, hint] of Object.entries({ raft: 'did not start an election', p
     const folder = project()
 
     // The first run finds no file, and writes the skeleton. The second checks it, and saves the failing run.
-    const written = await runHere(['exercise', name, join(folder, `${name}.mts`)])
+    const written = await runCommandInProcess(['exercise', name, join(folder, `${name}.mts`)])
     const checked = await exercise(folder, name).ended()
 
     expect(written.code).toBe(0)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { explore } from '../../../test/fixtures/study/explore-command.ts'
 import { boundNames, models } from './models.ts'
 
@@ -53,7 +53,7 @@ test.each([
   ['explore', '--help'],
   ['help', 'explore'],
 ])('`synod %s %s` lists no bounds, and refers to the help of each model instead', async (...args) => {
-  const { stdout } = await runHere(args)
+  const { stdout } = await runCommandInProcess(args)
 
   expect(boundsListedIn(stdout)).toEqual([])
   expect(stdout).toContain('`synod explore MODEL --help`')
@@ -76,7 +76,7 @@ test('without arguments, the command lists the models, one per line', async () =
 })
 
 test('the shell completion script contains all bounds', async () => {
-  const { stdout } = await runHere(['completion', 'bash'])
+  const { stdout } = await runCommandInProcess(['completion', 'bash'])
 
   for (const bound of boundNames) expect(stdout).toContain(`--${bound}`)
 })

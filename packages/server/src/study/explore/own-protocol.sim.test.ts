@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { drawPlan, simulate } from 'synod/internal/simulator'
 import { afterAll, expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { stepTapeIn } from '../play/tape-format.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 
@@ -29,9 +29,9 @@ function exampleWithReplacement(old: string, replacement: string): string {
 }
 
 /** Runs the model checker with small bounds. */
-function explore(file: string, ...flags: string[]): ReturnType<typeof runHere> {
+function explore(file: string, ...flags: string[]): ReturnType<typeof runCommandInProcess> {
   const smallBounds = ['--nodes', '2', '--timeouts', '1', '--crashes', '0']
-  return runHere(['explore', file, '--artefact', artefact, ...smallBounds, ...flags])
+  return runCommandInProcess(['explore', file, '--artefact', artefact, ...smallBounds, ...flags])
 }
 
 /** Runs the simulator for a few short runs. Returns the name of the first violation, or undefined if there is none. */
@@ -103,9 +103,9 @@ test.each([
 
   // The counterexample fails with the bug, passes without it, and needs one of the two modules.
   const replay = ['explore', '--artefact', artefact]
-  expect((await runHere([...replay, '--protocol', file])).code).toBe(1)
-  expect((await runHere([...replay, '--protocol', example])).code).toBe(0)
-  expect((await runHere(replay)).stderr).toContain('--protocol')
+  expect((await runCommandInProcess([...replay, '--protocol', file])).code).toBe(1)
+  expect((await runCommandInProcess([...replay, '--protocol', example])).code).toBe(0)
+  expect((await runCommandInProcess(replay)).stderr).toContain('--protocol')
 })
 
 test('a log that never responds makes no progress', async () => {
@@ -173,7 +173,12 @@ test('an invariant that must see every event is skipped, instead of raising a fa
 })
 
 test('random walks find the bug in the Paxos example, which is too deep for the default search', async () => {
-  const { code, stdout } = await runHere(['explore', join(root, 'examples/paxos.ts'), '--artefact', artefact])
+  const { code, stdout } = await runCommandInProcess([
+    'explore',
+    join(root, 'examples/paxos.ts'),
+    '--artefact',
+    artefact,
+  ])
 
   expect(stdout).toMatch(/Random walks then.*Violated: (agreement|integrity)/s)
   expect(code).toBe(1)

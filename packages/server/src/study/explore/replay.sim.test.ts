@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { runHere } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../test/fixtures/processes.ts'
 import { explore, unreplicatedRegister } from '../../../test/fixtures/study/explore-command.ts'
 import { temporaryPath } from '../../../test/fixtures/study/temporary-path.ts'
 
@@ -26,12 +26,12 @@ describe("`synod simulate` with the model checker's replay file", () => {
     await explore(...unreplicatedRegister, '--artefact', replayFile)
 
     const explored = await explore('--artefact', replayFile)
-    const simulated = await runHere(['simulate', '--artefact', replayFile])
+    const simulated = await runCommandInProcess(['simulate', '--artefact', replayFile])
     expect(simulated).toEqual(explored)
     expect(simulated.code).toBe(1)
 
     // `stopsAt` would name an event that is no longer possible.
-    const json = await runHere(['simulate', '--artefact', replayFile, '--json'])
+    const json = await runCommandInProcess(['simulate', '--artefact', replayFile, '--json'])
     expect(json.code).toBe(1)
     expect(JSON.parse(json.stdout)).toMatchObject({
       model: 'single-copy-register',
@@ -40,7 +40,7 @@ describe("`synod simulate` with the model checker's replay file", () => {
     })
 
     // `--quiet` prints the violation without the events.
-    const quiet = await runHere(['simulate', 'single-copy-register', '--artefact', replayFile, '--quiet'])
+    const quiet = await runCommandInProcess(['simulate', 'single-copy-register', '--artefact', replayFile, '--quiet'])
     expect(quiet.stdout).not.toContain('c receives getOk')
     expect(quiet.stdout).toContain('Violated: linearizable')
   })
@@ -49,11 +49,11 @@ describe("`synod simulate` with the model checker's replay file", () => {
     const replayFile = temporaryPath('of-single.json')
     await explore(...unreplicatedRegister, '--artefact', replayFile)
 
-    const asRaft = await runHere(['simulate', 'raft', '--artefact', replayFile])
+    const asRaft = await runCommandInProcess(['simulate', 'raft', '--artefact', replayFile])
     expect(asRaft).toMatchObject({ code: 2, stderr: expect.stringContaining('for single-copy-register, not for raft') })
 
     // `--seeds` asks for new runs, so the file would be written instead of replayed.
-    const newRuns = await runHere(['simulate', 'raft', '--seeds', '1', '--artefact', replayFile])
+    const newRuns = await runCommandInProcess(['simulate', 'raft', '--seeds', '1', '--artefact', replayFile])
     expect(newRuns).toMatchObject({ code: 2, stderr: expect.stringContaining('already exists') })
   })
 })

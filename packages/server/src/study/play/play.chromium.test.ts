@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { classicMistakes } from '../../../test/fixtures/exercises/raft-variants.ts'
 import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
-import { runHere, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, synod, temporaryFolder, type Running } from '../../../test/fixtures/processes.ts'
 import { checksOf } from '../exercise/checks.ts'
 import { raft } from '../exercise/raft/stages.ts'
 import { writeArtefactFile } from '../simulate/files/artefact-file.ts'
@@ -447,7 +447,7 @@ test('synod play opens a lesson by its name, and suggests one for a typo', async
   command.signal('SIGINT')
   await command.ended()
 
-  expect(await runHere(['play', 'figure-9'])).toMatchObject({
+  expect(await runCommandInProcess(['play', 'figure-9'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('did you mean figure-8?'),
   })

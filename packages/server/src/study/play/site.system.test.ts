@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { drawPlan, writeArtefact } from 'synod/internal/simulator'
 import { raftSubject } from 'synod/internal/lab/raft'
 import { expect, onTestFinished, test } from 'vitest'
-import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { runCommandInProcess, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { siteOf } from '../../http/site.ts'
 import { serveSite } from './site.ts'
 
@@ -89,5 +89,5 @@ test.each([
   const file = join(folder.path, 'run.json')
   writeFileSync(file, text)
 
-  expect(await runHere(['play', file])).toMatchObject({ code: 2, stderr: expect.stringContaining(reason) })
+  expect(await runCommandInProcess(['play', file])).toMatchObject({ code: 2, stderr: expect.stringContaining(reason) })
 })

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { runHere } from '../../fixtures/processes.ts'
+import { runCommandInProcess } from '../../fixtures/processes.ts'
 import { RealCluster } from '../../fixtures/real-cluster.ts'
 
 // Goal: a member that restarts claims no more of the membership than its disk supports. Method: members on real disks.
@@ -51,11 +51,11 @@ test('a member that starts alone lists the newest membership in its log, but not
   expect(members).toContainEqual(expect.objectContaining({ name: 'm2', clientURLs: [second.url] }))
   expect(members).not.toContainEqual(expect.objectContaining({ ID: removed }))
 
-  // Without a majority, the list is not confirmed, and the command says so. `runHere` runs `synod` in this process.
+  // Without a majority, the list is not confirmed, and the command says so.
   const endpoints = ['--endpoints', first.url]
-  const listed = await runHere(['member', 'list', '--command-timeout', '3s', ...endpoints])
+  const listed = await runCommandInProcess(['member', 'list', '--command-timeout', '3s', ...endpoints])
   expect(listed).toMatchObject({ code: 0, stderr: expect.stringMatching(/may be stale/) as string })
-  const serializable = await runHere(['member', 'list', '--serializable', ...endpoints])
+  const serializable = await runCommandInProcess(['member', 'list', '--serializable', ...endpoints])
   expect(serializable).toMatchObject({ code: 0, stdout: expect.stringMatching(/m2 +voter/) as string })
 
   // With a quorum again, the linearizable list agrees.

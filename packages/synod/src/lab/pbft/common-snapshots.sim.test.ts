@@ -12,8 +12,8 @@ import {
 // log before it, only when enough peers have attested that they wrote the same one.
 //
 // `clusterWithDDown()` starts a to d, writes the numbers 1 to 3, and kills d. `putsAt(id, from, to)` writes further
-// numbers, one log entry each, and `put` returns a number's position. `present(id)` returns a running member, whose
-// `status.compacted` is the index up to which it has discarded its log.
+// numbers, one log entry each, and `put` returns a number's position. A member's `status.compacted` is the index up to
+// which it has discarded its log.
 
 test('a lagging member catches up even though its two running peers have different snapshots', () => {
   // All three take the snapshot at 20, and c fails to write the one at 40.
@@ -37,7 +37,7 @@ test('a lagging member catches up even though its two running peers have differe
  * snapshot in `take`, and then writes a part of it in `step` whenever the timer `snapshot` fires.
  */
 function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { entries }: { entries: number }): void {
-  const { snapshots, timers } = cluster.present(id)
+  const { snapshots, timers } = cluster.runningMember(id)
   const { taker } = snapshots
   const take = taker.take.bind(taker)
   const step = taker.step.bind(taker)
@@ -48,7 +48,7 @@ function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { entries }: { ent
   }
   taker.step = () => {
     const retryMs = 1
-    if (cluster.present(id).applied < resumesAt) timers.set('snapshot', retryMs)
+    if (cluster.runningMember(id).applied < resumesAt) timers.set('snapshot', retryMs)
     else step()
   }
 }
@@ -61,16 +61,16 @@ test('a member that writes snapshots much faster than its peers still compacts i
   cluster.putsAt('a', 4, 400)
 
   // a has compacted more than half of its log.
-  expect(cluster.present('a').status.compacted).toBeGreaterThan(200)
+  expect(cluster.runningMember('a').status.compacted).toBeGreaterThan(200)
 })
 
 /** Keeps the member busy for 20 entries after each snapshot, so that it skips the next one. */
 function skipEveryOtherSnapshot(cluster: TallyCluster, id: NodeId, { skipsFirst }: { skipsFirst: boolean }): void {
   const snapshotInterval = 20
-  const { taker } = cluster.present(id).snapshots
+  const { taker } = cluster.runningMember(id).snapshots
   const take = taker.take.bind(taker)
   let busyThrough = skipsFirst ? snapshotInterval : 0
-  Object.defineProperty(taker, 'busy', { get: () => cluster.present(id).applied <= busyThrough })
+  Object.defineProperty(taker, 'busy', { get: () => cluster.runningMember(id).applied <= busyThrough })
   taker.take = (snapshot) => {
     busyThrough = snapshot.index + snapshotInterval
     take(snapshot)
@@ -87,5 +87,5 @@ test('a member that takes exactly the snapshots that its peers skip falls into s
   cluster.run(100)
 
   // c can have compacted its log only by adopting a snapshot that its peers have taken too.
-  expect(cluster.present('c').status.compacted).toBeGreaterThan(300)
+  expect(cluster.runningMember('c').status.compacted).toBeGreaterThan(300)
 })

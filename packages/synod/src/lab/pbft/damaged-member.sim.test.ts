@@ -23,7 +23,7 @@ function damageJournal(disk: VirtualDisk): void {
 function damageSnapshot(disk: VirtualDisk, cluster: TallyCluster): void {
   const offset = 60
   const length = 8
-  disk.corrupt(`snapshot-${cluster.present('a').status.snapshot?.index}-0`, offset, length)
+  disk.corrupt(`snapshot-${cluster.runningMember('a').status.snapshot?.index}-0`, offset, length)
 }
 
 function restart(cluster: TallyCluster, id: NodeId): void {
@@ -90,7 +90,7 @@ test('a member that has lost the beginning of its journal is repaired before any
   restart(cluster, 'd')
 
   expectRepair(cluster, 'd')
-  expect(cluster.present('a').status.snapshot).toBe(undefined)
+  expect(cluster.runningMember('a').status.snapshot).toBe(undefined)
   expect(cluster.read('d')).toHaveLength(puts)
 })
 
@@ -109,5 +109,5 @@ test('a member is repaired in an idle cluster whose voters have changed since it
   restart(cluster, 'd')
 
   expectRepair(cluster, 'd')
-  expect(cluster.present('d').status.membership.voters).toEqual(['a', 'b', 'c', 'd'])
+  expect(cluster.runningMember('d').status.membership.voters).toEqual(['a', 'b', 'c', 'd'])
 })

@@ -7,13 +7,12 @@ import { giveConsent, startPbftCluster } from '../../../test/fixtures/pbft/pbft-
 // Goal: one Byzantine member cannot harm the others through its metadata or its connections, which are outside the PBFT
 // engine. Method: complete members on virtual machines.
 //
-// `put(id, n)` appends a number at a member and returns its position. `present(id)` returns a running member, and
-// `act(id, call)` runs a call as one of its events. `run(ms, condition)` lets time pass, and returns whether the
-// condition came true.
+// `put(id, n)` appends a number at a member and returns its position. `act(id, call)` runs a call as one of a member's
+// events. `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
 /** Publishes metadata directly through the member's engine, which skips the member's own validation. */
 function publishUnchecked(cluster: TallyCluster, id: NodeId, contact: string): void {
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   cluster.act(id, () => {
     const isAccepted = isByzantineEngine(member.engine) && member.engine.publishContact(contact, member.nextSequence())
     expect(isAccepted).toBe(true)
@@ -29,7 +28,7 @@ test.each([
 ])('a member cannot halt the others by publishing unreadable metadata: $what', ({ contact }) => {
   const cluster = startPbftCluster()
   expect(cluster.put('a', 1)).toBe(1)
-  const known = cluster.present('a').status.membership
+  const known = cluster.runningMember('a').status.membership
 
   publishUnchecked(cluster, 'd', contact)
   cluster.run(1000)
@@ -39,7 +38,7 @@ test.each([
   cluster.kill('b')
   cluster.start('b')
   expect(cluster.put('b', 3)).toBe(3)
-  expect(cluster.present('a').status.membership).toEqual(known)
+  expect(cluster.runningMember('a').status.membership).toEqual(known)
 })
 
 const five = ['a', 'b', 'c', 'd', 'e']
@@ -50,7 +49,7 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
 
   // Each member publishes its own address, but e claims the addresses of all five.
   for (const id of five) {
-    const member = cluster.present(id)
+    const member = cluster.runningMember(id)
     const peerUrls = (id === 'e' ? five : [id]).map((host) => `http://${host}.test:2380`)
     const contact = mergeContact(member.status.membership.contacts[id], writeContact({ peerUrls }))
     publishUnchecked(cluster, id, contact)
@@ -66,7 +65,7 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
 test('a faulty member cannot connect with the ID of a member that has not been added yet', () => {
   const cluster = startPbftCluster()
   cluster.put('a', 1)
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
   // The cluster has the members a to d. This handshake claims to come from e.
   const hello = { cluster: member.options.cluster, from: 'e', to: 'a', diskId: 'any', protocol: 'pbft', contact: '' }
   const refusalCodes: unknown[] = []

@@ -9,7 +9,7 @@ test('outputs that the state machine causes by calling the member are not left i
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.run(600)
-  const member = cluster.present('a')
+  const member = cluster.runningMember('a')
 
   // While it applies the command, the primary a hands over its leadership. So the engine produces an output in the
   // middle of the apply loop's work.

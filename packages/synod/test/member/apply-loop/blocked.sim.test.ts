@@ -8,8 +8,7 @@ import { TallyMachine, type TallyContext } from '../../../src/testing/tally-mach
 // a follower's loop, and check what happens when it is woken, halted or stopped.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member.
+// position or the failure. `puts(from, to)` appends a range of them at the leader.
 
 /**
  * The loop takes an entry's first step with `applyInSteps`, and further ones with `proceed` for as long as they return
@@ -49,7 +48,7 @@ function withBlockedFollower() {
   cluster.startAll()
 
   const [id = ''] = cluster.followers()
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   const machine = member.machine as BlockingMachine
 
   machine.isBusy = true

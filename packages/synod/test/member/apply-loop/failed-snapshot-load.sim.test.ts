@@ -8,7 +8,6 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // stage `installing` and tries again.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `agree()` runs until all members have the same state.
 
 /** Returns a follower whose first attempt to load its leader's snapshot has failed with this error. */
 function withFailedInstallation(error: Malformed | DiskError) {
@@ -17,7 +16,7 @@ function withFailedInstallation(error: Malformed | DiskError) {
   const cluster = new TallyCluster({ options: { snapshots } })
   cluster.startAll()
   const [id = ''] = cluster.followers()
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
 
   // The leader compacts its log while the follower is cut off, so the follower will need a snapshot.
   cluster.isolate(id)
@@ -41,5 +40,5 @@ test.each([
 test('loading a snapshot is retried when no file can be opened', () => {
   const { cluster, member } = withFailedInstallation(new DiskError('no-descriptor', 'too many open files'))
   expect(member.state.stage.type).toBe('installing')
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 })

@@ -5,9 +5,8 @@ import { numbersFromTo, TallyCluster } from '../../fixtures/member/tally-cluster
 // peers, or refuses to start. Pitfalls are listed by number in verify/pitfalls.md.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time. `agree()` runs until all members have the
-// same state.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 /** "SYNR", with which each journal record begins. */
 const recordMagic = 0x524e5953
@@ -52,7 +51,7 @@ describe('a member', () => {
     expect(cuts).toBe(plannedCuts)
     cluster.run(3_000)
     for (const id of cluster.members) expect(cluster.node(id).halted).toBeUndefined()
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 })
 
@@ -76,13 +75,13 @@ describe('disk faults', () => {
     cluster.start(victim)
     cluster.run(3_000)
     expect(cluster.logs.some((line) => line.startsWith(`${victim} error the disk has lost records`))).toBe(true)
-    expect(cluster.present(victim).status.repairing).toBe(true)
+    expect(cluster.runningMember(victim).status.repairing).toBe(true)
     expect(cluster.leader()).toBeUndefined()
 
     // Once the two others are a quorum again, they repair it.
     cluster.start(leader)
     expect(cluster.run(10_000, () => cluster.member(victim)?.status.repairing === false)).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.logs).toContain(`${victim} info repair complete: the lost data was recovered from peers`)
 
     // Now it votes again.
@@ -95,7 +94,7 @@ describe('disk faults', () => {
     cluster.kill(victim)
     cluster.start(victim)
     cluster.run(2_000)
-    expect(cluster.present(victim).status.repairing).toBe(false)
+    expect(cluster.runningMember(victim).status.repairing).toBe(false)
     expect(cluster.logs).toContain(`${victim} info the journal has a gap, but the log is complete without it`)
     expect(cluster.logs).not.toContain(`${victim} error the journal has a gap that needs a repair`)
   })
@@ -117,7 +116,7 @@ describe('disk faults', () => {
     cluster.run(5)
 
     expect(cluster.run(20_000, () => cluster.member(victim)?.status.repairing === false)).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.machines.get(victim)?.operations).toEqual(numbersFromTo(1, 200))
   })
 

@@ -8,9 +8,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // must not reuse a number after a restart, even if its journal has lost all records of the previous _run_, which is
 // the life of one process. (`cluster.run(ms)` is unrelated: it lets simulated time pass.)
 //
-// The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `agree()` runs until all members have the same state. `onFrame` sees each
-// message between members, and drops it by returning false.
+// The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader. `onFrame`
+// sees each message between members, and drops it by returning false.
 
 /** Returns a copy of this machine's journal files. */
 function journalOf(cluster: TallyCluster, id: NodeId): Map<string, Uint8Array> {
@@ -74,7 +73,7 @@ describe('after a restart', () => {
     const damagedBytes = damageSince(cluster, follower, before)
     expect(damagedBytes).toBeGreaterThan(0)
     cluster.start(follower)
-    cluster.run(10_000, () => cluster.present(follower).phase === 'running')
+    cluster.run(10_000, () => cluster.runningMember(follower).phase === 'running')
 
     // The leader resends the lost entries, so the follower meets its old commands while it waits for these new ones.
     // If a new command had an old number, its caller would be given the old command's position.
@@ -89,7 +88,7 @@ describe('after a restart', () => {
     expect(checksumsBySequence.size).toBeGreaterThanOrEqual(4)
     const reusedNumbers = [...checksumsBySequence].filter(([, checksums]) => checksums.size > 1)
     expect(reusedNumbers).toEqual([])
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(client.valuesAcknowledgedAtWrongPosition(follower)).toEqual([])
   })
 })

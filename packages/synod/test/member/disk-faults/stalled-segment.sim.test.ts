@@ -6,8 +6,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // A journal consists of files called _segments_, and the next one is prepared ahead of time. A leader whose disk never
 // finishes that cannot append any more, so it must give way.
 //
-// The simulated cluster replicates a list of numbers. `present(id)` returns a running member. `run(ms, until)` returns
-// whether `until` became true in that time.
+// The simulated cluster replicates a list of numbers. `run(ms, until)` returns whether `until` became true in that
+// time.
 
 describe('a leader', () => {
   it('transfers leadership if its next segment never becomes ready', () => {
@@ -26,7 +26,7 @@ describe('a leader', () => {
     const client = new BackgroundClient(cluster)
     client.submitSeries({ first: 1, count: 1_000, interval: 5 })
     const others = cluster.members.filter((id) => id !== old)
-    const leads = (id: NodeId): boolean => cluster.present(id).status.leading
+    const leads = (id: NodeId): boolean => cluster.runningMember(id).status.leading
 
     expect(cluster.run(5_000, () => others.some((id) => leads(id)))).toBe(true)
     // Give the old leader time to learn of its successor.

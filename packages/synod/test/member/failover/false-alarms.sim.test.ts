@@ -12,9 +12,8 @@ import {
 // With the option `fastFailover`, members take a closed connection as a sign that the leader has died. That must never
 // depose a leader that a quorum can still hear. `resetLink(from, to)` closes one connection, which then opens again.
 //
-// The simulated cluster replicates a list of numbers. `present(id)` returns a running member. `run(ms, until)` returns
-// whether `until` became true in that time.
-// `expectWrite` appends a number through a member, and expects it to get this position within the time limit.
+// The simulated cluster replicates a list of numbers. `run(ms, until)` returns whether `until` became true in that
+// time. `expectWrite` appends a number through a member, and expects it to get this position within the time limit.
 
 describe.each<[string, EngineName]>([
   ['Raft', 'raft'],
@@ -64,7 +63,7 @@ describe.each<[string, EngineName]>([
   test("a follower's crash or restart leaves the other follower with its leader", () => {
     const cluster = startWithThreeWrites(engine)
     const { leader, follower1, follower2 } = rolesIn(cluster)
-    const hasFollower2LostLeader = (): boolean => cluster.present(follower2).status.leader !== leader
+    const hasFollower2LostLeader = (): boolean => cluster.runningMember(follower2).status.leader !== leader
 
     cluster.kill(follower1)
     expect(cluster.run(electionTimeout, hasFollower2LostLeader)).toBe(false)

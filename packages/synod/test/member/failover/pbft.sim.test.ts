@@ -10,9 +10,8 @@ import {
 // PBFT with the option `fastFailover` replaces a primary that has failed, and keeps one that works. A PBFT cluster has
 // the replicas a, b, c and d. Its terms are called views, and its elections view changes.
 //
-// The simulated cluster replicates a list of numbers. `present(id)` returns a running member. `run(ms, until)` returns
-// whether `until` became true in that time.
-// `expectWrite` appends a number through a member, and expects it to get this position within the time limit.
+// The simulated cluster replicates a list of numbers. `run(ms, until)` returns whether `until` became true in that
+// time. `expectWrite` appends a number through a member, and expects it to get this position within the time limit.
 
 // The primary of view 0 is a, and that of view 1 is b. Once two of the four replicas demand a view change, the others
 // join them.
@@ -23,8 +22,8 @@ describe('PBFT', () => {
     // d plays the faulty replica: `resign` makes its engine demand a view change. `act` runs this as an event on d, and
     // `afterEngineCall` sends the engine's messages.
     cluster.act('d', () => {
-      cluster.present('d').engine.resign()
-      cluster.present('d').afterEngineCall()
+      cluster.runningMember('d').engine.resign()
+      cluster.runningMember('d').afterEngineCall()
     })
 
     // c loses its link from the primary, but must not join d's demand because of that.

@@ -6,7 +6,6 @@ import { electionTimeout, expectWrite, rolesIn, startWithThreeWrites } from '../
 // new leader at once, instead of waiting for the election timeout. These tests check how soon writes succeed again.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member.
 // `expectWrite` appends a number through a member, and expects it to get this position within the time limit.
 
 describe.each<[string, EngineName]>([
@@ -50,9 +49,9 @@ describe.each<[string, EngineName]>([
 
     // A leader refuses writes while it transfers its leadership. 15 ms is enough for the transfer, but not for a
     // backoff.
-    cluster.present(leader).transfer(follower2)
+    cluster.runningMember(leader).transfer(follower2)
     expectWrite(cluster, { at: leader, position: 4, withinMs: 15 })
-    expect(cluster.present(follower1).status.leader).toBe(follower2)
+    expect(cluster.runningMember(follower1).status.leader).toBe(follower2)
   })
 })
 

@@ -7,7 +7,7 @@ import { electionTimeout, HealthCluster, type Fault } from '../../fixtures/healt
 // A new cluster is already running, and has the leader `leaderId`. `write(id)` writes through a member, and returns a
 // number if that succeeds. `healthSeenBy(id)` returns that member's view: the number of further failures that the
 // cluster can survive (`tolerance`), and the condition of each unhealthy member. A membership change that succeeds
-// returns its log `index`. `present(id)` returns a running member.
+// returns its log `index`.
 
 /** `condition` is what the other members then report about the faulty one. */
 const faults: (Fault & { condition: string })[] = [
@@ -46,7 +46,7 @@ const faults: (Fault & { condition: string })[] = [
     what: 'has diverged',
     condition: 'diverged',
     inflict: (cluster, id) => {
-      cluster.present(id).core.hooks.isDiverged = () => true
+      cluster.runningMember(id).core.hooks.isDiverged = () => true
     },
   },
 ]

@@ -8,7 +8,7 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 //
 // A new cluster is already running, and has the leader `leaderId`. `healthSeenBy(id)` returns that member's view: the
 // number of further failures that the cluster can survive (`tolerance`), and the condition of each unhealthy member. A
-// membership change that succeeds returns its log `index`. `present(id)` returns a running member.
+// membership change that succeeds returns its log `index`.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(['current', 'earlier'])('a dead member can be removed while another restarts: %s release', (release) => {
@@ -24,7 +24,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     // The removal is requested while both followers are down, and needs the restarting one for its quorum. The leader
     // must see that this member is back, even if it sends no health report.
     let outcome: unknown
-    cluster.present(leader).change([{ type: 'remove', id: dead }], (result) => (outcome = result))
+    cluster.runningMember(leader).change([{ type: 'remove', id: dead }], (result) => (outcome = result))
     cluster.run(electionTimeout / 3)
     cluster.start(restarting)
     cluster.run(20 * electionTimeout, () => outcome !== undefined)
@@ -41,7 +41,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.kill(old)
     cluster.run(electionTimeout)
     cluster.start(old)
-    vi.spyOn(cluster.present(old), 'lastSeen').mockReturnValue(undefined)
+    vi.spyOn(cluster.runningMember(old), 'lastSeen').mockReturnValue(undefined)
 
     const expectViewSoon = (view: object): void => {
       cluster.run(6 * electionTimeout)

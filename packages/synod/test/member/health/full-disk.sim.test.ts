@@ -5,8 +5,7 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 //
 // A new cluster is already running, and has the leader `leaderId`. `write(id)` writes through a member, and returns a
 // number if that succeeds. `problemsDuring` runs for some election timeouts, and returns the problem that each member
-// has reported of itself. `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true
-// in that time. `agree()` runs until all members have the same state.
+// has reported of itself. `run(ms, until)` returns whether `until` became true in that time.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each([
@@ -19,11 +18,11 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
 
     cluster.fillDisks([full], { writingAt: healthy, faults })
     expect(cluster.write(healthy)).toBeTypeOf('number')
-    expect(cluster.present(full).status.leading).toBe(false)
+    expect(cluster.runningMember(full).status.leading).toBe(false)
     expect(cluster.problemsDuring({ timeouts: 5 })).toEqual({ [full]: 'the disk is full, or too many files are open' })
 
     Object.assign(cluster.node(full).disk.faults, { capacity: undefined, noDescriptors: false })
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.problemsDuring({ timeouts: 5 })).toEqual({})
   })
 })
@@ -36,16 +35,16 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.fillDisks([full], { writingAt: leader })
     cluster.run(electionTimeout)
-    expect(cluster.present(leader).transfer(full)).toBe(false)
+    expect(cluster.runningMember(leader).transfer(full)).toBe(false)
 
-    const campaigns = (): boolean => (cluster.present(full).engine.state as { role: string }).role !== 'follower'
+    const campaigns = (): boolean => (cluster.runningMember(full).engine.state as { role: string }).role !== 'follower'
     // A leader of an earlier release does not know that the disk is full. Imitate it by asking the engine directly.
-    cluster.act(leader, () => void cluster.present(leader).engine.transfer(full))
+    cluster.act(leader, () => void cluster.runningMember(leader).engine.transfer(full))
     expect(cluster.run(2 * electionTimeout, campaigns)).toBe(false)
 
     // Nor does it campaign when the others keep giving up leadership.
     for (let i = 0; i < 8; i++) {
-      for (const id of [leader, healthy]) cluster.present(id).engine.resign()
+      for (const id of [leader, healthy]) cluster.runningMember(id).engine.resign()
       expect(cluster.run(4 * electionTimeout, campaigns)).toBe(false)
     }
   })
@@ -53,13 +52,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('if all disks are full, the leader stays, serves reads, and rejects writes', () => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.leaderId
-    const { term } = cluster.present(leader).status
+    const { term } = cluster.runningMember(leader).status
 
     cluster.fillDisks(cluster.members, { writingAt: leader })
     for (let i = 0; i < 3; i++) cluster.write(leader)
     cluster.run(10 * electionTimeout)
 
-    const { status } = cluster.present(leader)
+    const { status } = cluster.runningMember(leader)
     expect(status.leading).toBe(true)
     expect(status.term).toBe(term)
     expect(cluster.read(leader)).toBeInstanceOf(Array)
@@ -76,7 +75,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     for (let i = 0; i < 12; i++) expect(cluster.write(follower)).toBeTypeOf('number')
 
     // The journal still has space, so the snapshot alone has caused the handover.
-    expect(cluster.present(leader).disk.space.hasSpaceHere).toBe(true)
-    expect(cluster.present(leader).status.leading).toBe(false)
+    expect(cluster.runningMember(leader).disk.space.hasSpaceHere).toBe(true)
+    expect(cluster.runningMember(leader).status.leading).toBe(false)
   })
 })

@@ -5,7 +5,7 @@ import { electionTimeout, HealthCluster, type Fault } from '../../fixtures/healt
 //
 // A new cluster is already running, and has the leader `leaderId`. `write(id)` writes through a member, and returns a
 // number if that succeeds. `problemsDuring` runs for some election timeouts, and returns the problem that each member
-// has reported of itself. `present(id)` returns a running member.
+// has reported of itself.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each<Fault>([
@@ -17,7 +17,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.leaderId
     const [first = '', second = ''] = cluster.followers()
-    const { term } = cluster.present(leader).status
+    const { term } = cluster.runningMember(leader).status
     cluster.run(electionTimeout)
 
     inflict(cluster, first)
@@ -26,7 +26,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     // The healthy follower leads, and that took only one election.
     expect(cluster.leaderId).toBe(second)
-    expect(cluster.present(second).status.term).toBe(term + 1)
+    expect(cluster.runningMember(second).status.term).toBe(term + 1)
   })
 
   test('a leader whose state machine is blocked hands over', () => {

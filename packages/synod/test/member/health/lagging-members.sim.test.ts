@@ -8,7 +8,7 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 // A new cluster is already running, and has the leader `leaderId`. `puts(from, to)` writes a range of numbers at the
 // leader. `healthSeenBy(id)` returns that member's view: the number of further failures that the cluster can survive
 // (`tolerance`), and the condition of each unhealthy member. `runTimeouts(n)` runs for n election timeouts.
-// `present(id)` returns a running member. `putsAt(id, from, to)` is like `puts`, at the member `id`.
+// `putsAt(id, from, to)` is like `puts`, at the member `id`.
 
 /**
  * Makes the `slow` members lag: in each election timeout, they can apply two entries, but five are written through
@@ -53,7 +53,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     overload(cluster, { slow: followers, writer: cluster.leaderId })
 
     // `transfer` looks for a healthy successor, and finds none. A leader that is stopping takes a lagging one too.
-    expect(cluster.present(cluster.leaderId).transfer()).toBe(false)
+    expect(cluster.runningMember(cluster.leaderId).transfer()).toBe(false)
     expect(followers).toContain(cluster.stopLeaderAndGetSuccessor())
   })
 

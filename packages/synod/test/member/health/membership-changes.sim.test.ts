@@ -7,7 +7,7 @@ import { electionTimeout, HealthCluster, type Fault } from '../../fixtures/healt
 // A new cluster is already running, with three members by default, and has the leader `leaderId`. `healthSeenBy(id)`
 // returns that member's view: the number of further failures that the cluster can survive (`tolerance`), and the
 // condition of each unhealthy member. `change(id, change)` asks that member for a membership change, and returns its
-// log `index` or the error. `present(id)` returns a running member.
+// log `index` or the error.
 
 const losesQuorum = { name: 'Rejected', detail: { code: 'loses-quorum' } }
 
@@ -75,7 +75,7 @@ test.each<Fault>([
   cluster.run(5 * electionTimeout)
   expect(cluster.healthSeenBy(leader)).toEqual({ tolerance: 1, [first]: 'unknown', [second]: 'unknown' })
   // Without reports, the leader knows only its own lag.
-  const { members } = cluster.present(leader).health.view()
+  const { members } = cluster.runningMember(leader).health.view()
   expect(members.filter(({ lag }) => lag !== undefined)).toHaveLength(1)
 
   // Now `first` no longer counts toward a quorum. So the cluster cannot do without `second`, but can without `first`.

@@ -7,8 +7,7 @@ import { electionTimeout, HealthCluster } from '../../fixtures/health-cluster.ts
 // A new cluster is already running, and has the leader `leaderId`. `write(id)` writes through a member, and returns a
 // number if that succeeds. `puts(from, to)` writes a range of numbers at the leader. `problemsDuring` runs for some
 // election timeouts, and returns the problem that each member has reported of itself. `runTimeouts(n)` runs for n
-// election timeouts. `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true in
-// that time.
+// election timeouts. `run(ms, until)` returns whether `until` became true in that time.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('a member whose messages are lost reports it, even in an idle cluster', () => {
@@ -35,16 +34,16 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     expect(problems).toEqual({ [hung]: 'the disk does not respond' })
 
     cluster.run(2 * electionTimeout)
-    expect(cluster.present(hung).problem).toBeUndefined()
+    expect(cluster.runningMember(hung).problem).toBeUndefined()
   })
 
   test('health checks write nothing, and report nothing in an idle cluster or with slow disks', () => {
     const cluster = new HealthCluster(engine)
     cluster.run(3 * electionTimeout)
-    const { appended } = cluster.present('a').journal
+    const { appended } = cluster.runningMember('a').journal
 
     expect(cluster.problemsDuring({ timeouts: 6 })).toEqual({})
-    expect(cluster.present('a').journal.appended).toBe(appended)
+    expect(cluster.runningMember('a').journal.appended).toBe(appended)
 
     for (const id of cluster.members) cluster.node(id).disk.faults.syncTime = electionTimeout / 3
     expect(cluster.problemsDuring({ timeouts: 6, beforeEach: () => cluster.write('a') })).toEqual({})
@@ -93,7 +92,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.leaderId
     const [mute = ''] = cluster.followers()
-    const member = cluster.present(mute)
+    const member = cluster.runningMember(mute)
 
     for (const other of cluster.members) cluster.dropMessages({ from: mute, to: other })
     cluster.runTimeouts(5)

@@ -8,7 +8,7 @@ import { PriorityCluster, startLedByPreferredA } from '../../fixtures/member/pri
 //
 // A new cluster is already running, and has the leader `leaderId`. `runTimeouts(n)` runs for n election timeouts.
 // `priorityTransfers` lists the target of each transfer that a priority has caused. A membership change that succeeds
-// returns its log `index`. `present(id)` returns a running member.
+// returns its log `index`.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(['a', 'b', 'c'])('leadership moves to %s and stays there', (id) => {
@@ -85,7 +85,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
       megabits: 10,
     }))
     const cluster = startLedByPreferredA(engine, { priorities: { a: 2, b: 1 }, bottlenecks })
-    using transfer = vi.spyOn(cluster.present('a').engine, 'transfer')
+    using transfer = vi.spyOn(cluster.runningMember('a').engine, 'transfer')
 
     cluster.runUnderLoad({ timeouts: 3, writingAt: 'c' })
     cluster.beginStop('a')

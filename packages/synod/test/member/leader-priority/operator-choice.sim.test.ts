@@ -5,15 +5,14 @@ import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
 // When an operator moves leadership away from the preferred member with `transfer`, the priorities do not undo that for
 // 300 election timeouts.
 //
-// The cluster starts with the leader a, which has the highest priority. `leaderId` is the current leader, and
-// `present(id)` returns a running member. `priorityTransfers` lists the target of each transfer that a priority has
-// caused.
+// The cluster starts with the leader a, which has the highest priority. `leaderId` is the current leader.
+// `priorityTransfers` lists the target of each transfer that a priority has caused.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test("an operator's choice lasts for 300 election timeouts, even if the previous leader restarts", () => {
     const cluster = startLedByPreferredA(engine, { priorities: { a: 2, b: 1 } })
 
-    expect(cluster.present('a').transfer('c')).toBe(true)
+    expect(cluster.runningMember('a').transfer('c')).toBe(true)
     cluster.run(electionTimeout / 10)
     cluster.restartAfterFourTimeouts('a')
 
@@ -28,9 +27,9 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = startLedByPreferredA(engine)
 
     // The operator moves leadership to c, and back. At the first transfer, a tells its peers that it leaves on request.
-    expect(cluster.present('a').transfer('c')).toBe(true)
+    expect(cluster.runningMember('a').transfer('c')).toBe(true)
     cluster.runTimeouts(4)
-    expect(cluster.present('c').transfer('a')).toBe(true)
+    expect(cluster.runningMember('c').transfer('a')).toBe(true)
     cluster.run(electionTimeout / 10)
 
     // If the peers still believed that, the next leader would stay for 300 timeouts, as the operator's choice.

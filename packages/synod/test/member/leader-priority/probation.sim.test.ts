@@ -7,7 +7,7 @@ import { startLedByPreferredA } from '../../fixtures/member/priority-cluster.ts'
 //
 // A new cluster is already running, and has the leader `leaderId`. `write(id)` writes through a member, and returns a
 // number if that succeeds. `runTimeouts(n)` runs for n election timeouts. `priorityTransfers` lists the target of each
-// transfer that a priority has caused. `present(id)` returns a running member.
+// transfer that a priority has caused.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a member that restarts between two checks starts its probation again', () => {
@@ -57,7 +57,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     // An ineligible member ignores transfers. One is tried after 10 timeouts, and another after 40 more.
     // The third would come after the test has ended.
-    cluster.present('a').engine.setEligible?.(false)
+    cluster.runningMember('a').engine.setEligible?.(false)
     const expectWrite = (): void => expect(cluster.write('b')).toBeTypeOf('number')
     cluster.runTimeouts(100, { beforeEach: expectWrite })
 

@@ -75,7 +75,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restartAfterFourTimeouts('a')
 
     // An earlier release is recognized by a handshake without the field `lastSeen`.
-    const runningMember = cluster.present('a')
+    const runningMember = cluster.runningMember('a')
     vi.spyOn(runningMember, 'lastSeen').mockReturnValue(undefined)
     cluster.runTimeouts(30)
 

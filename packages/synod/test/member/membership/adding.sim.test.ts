@@ -14,8 +14,8 @@ import {
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `puts(from, to)` appends a range of them at the leader. A membership change that succeeds
-// returns its log `index`. `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true
-// in that time. `onFrame` sees each message between members, and drops it by returning false.
+// returns its log `index`. `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each
+// message between members, and drops it by returning false.
 
 describe('a member that is added', () => {
   it('as a voter is a learner until it has caught up, and then a voter everywhere', () => {
@@ -78,13 +78,13 @@ describe('a member that is added', () => {
     }
     cluster.start('d')
     const hasDiskInLog = (): boolean => {
-      const { membership, committedMembership } = cluster.present('d').status
+      const { membership, committedMembership } = cluster.runningMember('d').status
       return [membership, committedMembership].some(({ contacts }) => readContact(contacts['d']).disk !== undefined)
     }
     expect(cluster.run(5_000, hasDiskInLog)).toBe(true)
 
     cluster.kill(leader)
-    expect(readContact(cluster.present('d').status.committedMembership.contacts['d']).disk).toBeUndefined()
+    expect(readContact(cluster.runningMember('d').status.committedMembership.contacts['d']).disk).toBeUndefined()
 
     // The others elect a leader that lacks the entry. d misses that leader's first entry, which would overwrite it.
     for (const id of others) cluster.dropMessages({ from: id, to: 'd' })
@@ -93,6 +93,6 @@ describe('a member that is added', () => {
 
     cluster.heal()
     expect(cluster.run(10_000, () => votersAt(cluster, 'd').includes('d'))).toBe(true)
-    expect(cluster.present('d').status.leader).not.toBe(leader)
+    expect(cluster.runningMember('d').status.leader).not.toBe(leader)
   })
 })

@@ -29,7 +29,7 @@ function addLearnerWhileLeaderFails({ seed, failsAfterMs, leaderFault, isRespons
   let outcome: MembershipChanged | Failure | undefined
 
   cluster.onFrame = (_from, _to, frame) => !isResponseLost || messageIn(frame).type !== 'changing'
-  cluster.present(follower).change([addLearner('d')], (result) => (outcome = result))
+  cluster.runningMember(follower).change([addLearner('d')], (result) => (outcome = result))
   cluster.run(failsAfterMs)
   if (leaderFault === 'isolated') cluster.isolate(leader)
   else cluster.kill(leader)
@@ -40,7 +40,7 @@ function addLearnerWhileLeaderFails({ seed, failsAfterMs, leaderFault, isRespons
   cluster.onFrame = undefined
   if (leaderFault === 'killed') cluster.start(leader)
   cluster.run(10_000, () => haveAllCaughtUp(cluster))
-  const isAdded = membersOf(cluster.present(follower).status.committedMembership).includes('d')
+  const isAdded = membersOf(cluster.runningMember(follower).status.committedMembership).includes('d')
 
   if (outcome === undefined) throw new Error('it was never answered')
   return { reported: 'membership' in outcome ? 'Changed' : outcome.name, isAdded }

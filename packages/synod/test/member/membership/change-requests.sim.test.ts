@@ -6,8 +6,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // A request for a membership change gets one response, which says why if the change is refused or times out.
 //
 // The simulated cluster replicates a list of numbers. A membership change that succeeds returns its log `index`.
-// `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true in that time. `onFrame`
-// sees each message between members, and drops it by returning false.
+// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
+// drops it by returning false.
 
 describe('a membership change', () => {
   it('that is resent after a lost response is appended once and gets one response', () => {
@@ -24,7 +24,7 @@ describe('a membership change', () => {
     }
 
     const outcomes: unknown[] = []
-    cluster.present(follower).change([addLearner('d')], (outcome) => outcomes.push(outcome))
+    cluster.runningMember(follower).change([addLearner('d')], (outcome) => outcomes.push(outcome))
     cluster.run(5_000)
 
     expect(sentResponses).toBeGreaterThan(3)
@@ -36,13 +36,13 @@ describe('a membership change', () => {
     const outcomes: unknown[] = []
 
     const record = (outcome: unknown): void => void outcomes.push(outcome)
-    cluster.present('a').change([addVoter('d')], record)
-    cluster.present('b').change([addVoter('e')], record)
-    cluster.present('c').change([addVoter('f')], record)
+    cluster.runningMember('a').change([addVoter('d')], record)
+    cluster.runningMember('b').change([addVoter('e')], record)
+    cluster.runningMember('c').change([addVoter('f')], record)
 
     expect(cluster.run(5_000, () => outcomes.length === 3)).toBe(true)
     for (const outcome of outcomes) expect(outcome).toHaveProperty('index')
-    expect(cluster.present('a').status.membership.joining).toEqual(['d', 'e', 'f'])
+    expect(cluster.runningMember('a').status.membership.joining).toEqual(['d', 'e', 'f'])
   })
 
   it('times out on a member that has not been admitted yet', () => {
@@ -51,7 +51,7 @@ describe('a membership change', () => {
     alone.start('a')
 
     const outcome = alone.change('a', addLearner('d'))
-    expect(alone.present('a').phase).toBe('joining')
+    expect(alone.runningMember('a').phase).toBe('joining')
     expect(outcome).toMatchObject({ name: 'Rejected', detail: { code: 'no-leader' } })
   })
 
@@ -80,7 +80,8 @@ describe('while the leader cannot commit', () => {
     const leader = cluster.leader() ?? 'a'
     const answers: unknown[] = []
 
-    for (const id of ['d', 'e']) cluster.present(leader).change([addLearner(id)], (outcome) => answers.push(outcome))
+    for (const id of ['d', 'e'])
+      cluster.runningMember(leader).change([addLearner(id)], (outcome) => answers.push(outcome))
     cluster.run(20_000, () => answers.length === 2)
 
     expect(answers[1]).toMatchObject({

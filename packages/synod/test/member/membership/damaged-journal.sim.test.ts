@@ -11,8 +11,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // journal appends a record for only that purpose, a _mark_. See docs/contribute/formats.md.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 const segment = 'journal-0000000001'
 const recordHeaderBytes = 40
@@ -60,18 +60,18 @@ describe('a joined member that has lost its membership records', () => {
     cluster.start('d')
     cluster.run(500)
     expect(cluster.node('d').halted).toBeUndefined()
-    const { repairing, membership } = cluster.present('d').status
+    const { repairing, membership } = cluster.runningMember('d').status
     expect(repairing).toBe(true)
     expect(membership.voters).toEqual([])
-    expect(cluster.present('d').health.condition).toBe('repairing')
+    expect(cluster.runningMember('d').health.condition).toBe('repairing')
 
     cluster.heal()
-    expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
+    expect(cluster.run(10_000, () => !cluster.runningMember('d').status.repairing)).toBe(true)
 
     // The leader must first learn from d's next health report that d is repaired.
     cluster.run(50)
-    cluster.present(cluster.leader() ?? 'a').transfer('d')
-    expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
+    cluster.runningMember(cluster.leader() ?? 'a').transfer('d')
+    expect(cluster.run(5_000, () => cluster.runningMember('d').status.leading)).toBe(true)
     expect(cluster.put('d', 6)).toBe(6)
     expect(cluster.read('d')).toEqual([1, 2, 3, 4, 5, 6])
   })
@@ -85,7 +85,9 @@ describe('problems that waiting cannot fix are reported', () => {
 
     // Kill d before it writes a mark, so that its last record has a payload to corrupt. No entry then stays readable.
     cluster.puts(6, 9)
-    expect(cluster.run(1_000, () => cluster.present('d').applied === cluster.present('a').applied)).toBe(true)
+    expect(cluster.run(1_000, () => cluster.runningMember('d').applied === cluster.runningMember('a').applied)).toBe(
+      true,
+    )
     cluster.kill('d')
 
     const { disk } = cluster.node('d')

@@ -9,20 +9,21 @@ import { addVoter, addVoterAndWait, startWithFiveWrites, votersAt } from '../../
 // verify/pitfalls.md.
 //
 // The simulated cluster replicates a list of numbers. A membership change that succeeds returns its log `index`.
-// `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true in that time. `onFrame`
-// sees each message between members, and drops it by returning false.
+// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
+// drops it by returning false.
 
 describe('pitfall A9: a member that was added', () => {
   it('has its disk ID in the membership before it votes', () => {
     const cluster = startWithFiveWrites()
     const recordedDisk = (id: NodeId): string | undefined =>
-      readContact(cluster.present('a').status.committedMembership.contacts[id]).disk
+      readContact(cluster.runningMember('a').status.committedMembership.contacts[id]).disk
 
     addVoterAndWait(cluster, 'd')
-    expect(recordedDisk('d')).toBe(cluster.present('d').diskId)
+    expect(recordedDisk('d')).toBe(cluster.runningMember('d').diskId)
 
     // The initial members' disk IDs are recorded too, once they have published them.
-    const areAllRecorded = (): boolean => ['a', 'b', 'c'].every((id) => recordedDisk(id) === cluster.present(id).diskId)
+    const areAllRecorded = (): boolean =>
+      ['a', 'b', 'c'].every((id) => recordedDisk(id) === cluster.runningMember(id).diskId)
     if (!areAllRecorded()) cluster.run(2_000, areAllRecorded)
     expect(areAllRecorded()).toBe(true)
   })

@@ -6,7 +6,7 @@ import { startWithFiveWrites } from '../../fixtures/member/membership-changes.ts
 // _contact_.
 //
 // The simulated cluster replicates a list of numbers. `putsAt(member, from, to)` appends a range of them. A membership
-// change that succeeds returns its log `index`. `present(id)` returns a running member.
+// change that succeeds returns its log `index`.
 
 describe('a member that is added', () => {
   it('is subject to the learner limit, and needs a unique address', () => {
@@ -37,7 +37,8 @@ describe('a member that publishes its metadata', () => {
     const [follower = 'b'] = cluster.followers()
     const clientUrls = Array.from({ length: 200 }, (_, i) => `http://client-${i}.example:2379`)
 
-    for (const id of [follower, cluster.leader() ?? 'a']) cluster.present(id).publish({ name: 'long', clientUrls })
+    for (const id of [follower, cluster.leader() ?? 'a'])
+      cluster.runningMember(id).publish({ name: 'long', clientUrls })
     cluster.run(5_000)
 
     // Each of the two members logs one error, and writes still succeed afterward.

@@ -4,8 +4,8 @@ import { startWithFiveWrites } from '../../fixtures/member/membership-changes.ts
 // A member that is removed from a Raft cluster finds that out and halts, and the others continue.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. A membership change that succeeds returns its log `index`. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time.
+// position or the failure. A membership change that succeeds returns its log `index`. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 describe('a member that is removed', () => {
   it('learns of its removal, halts, and reports it on every later start', () => {
@@ -55,7 +55,7 @@ describe('a member that is removed', () => {
 
     cluster.change(other, { type: 'remove', id: victim })
     cluster.run(5_000)
-    const { term } = cluster.present(other).status
+    const { term } = cluster.runningMember(other).status
 
     cluster.start(victim)
     expect(cluster.run(2_000, () => cluster.node(victim).halted !== undefined)).toBe(true)
@@ -63,6 +63,6 @@ describe('a member that is removed', () => {
       code: 'removed',
       message: expect.stringMatching(/was removed from the cluster \(reported by member [abc]\)/),
     })
-    expect(cluster.present(other).status.term).toBe(term)
+    expect(cluster.runningMember(other).status.term).toBe(term)
   })
 })

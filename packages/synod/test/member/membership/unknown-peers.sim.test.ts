@@ -14,8 +14,8 @@ import type { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
 // position or the failure. `putsAt(member, from, to)` appends a range of them. A membership change that succeeds
-// returns its log `index`. `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true
-// in that time. `startWithFiveWrites` starts the members a, b and c, and appends 1 to 5.
+// returns its log `index`. `run(ms, until)` returns whether `until` became true in that time. `startWithFiveWrites`
+// starts the members a, b and c, and appends 1 to 5.
 
 /** Adds and starts a member, and waits until it knows that it is a voter. The other members need not catch up. */
 function addVoterWhileOneIsDown(cluster: TallyCluster, id: NodeId): void {
@@ -49,7 +49,9 @@ describe('pitfall E10: the set of peers', () => {
 
     // d still believes that its peers are a, b and c. It can catch up only if it responds to e, f and g.
     cluster.start('d')
-    expect(cluster.run(10_000, () => cluster.present('d').applied >= cluster.present('e').applied)).toBe(true)
+    expect(cluster.run(10_000, () => cluster.runningMember('d').applied >= cluster.runningMember('e').applied)).toBe(
+      true,
+    )
     expect(votersAt(cluster, 'd')).toEqual(['d', 'e', 'f', 'g'])
     expect(cluster.read('d')).toContain(1000)
   })
@@ -69,11 +71,13 @@ describe('pitfall E10: the set of peers', () => {
     const leader = cluster.leader() ?? 'a'
     expect(cluster.run(10_000, () => votersAt(cluster, leader).includes('d'))).toBe(true)
 
-    cluster.present(leader).transfer('d')
-    expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
+    cluster.runningMember(leader).transfer('d')
+    expect(cluster.run(5_000, () => cluster.runningMember('d').status.leading)).toBe(true)
 
     // The returning member must accept d as its leader all the same.
     cluster.start(away)
-    expect(cluster.run(5_000, () => cluster.present(away).status.leader === 'd' && haveAllCaughtUp(cluster))).toBe(true)
+    expect(
+      cluster.run(5_000, () => cluster.runningMember(away).status.leader === 'd' && haveAllCaughtUp(cluster)),
+    ).toBe(true)
   })
 })

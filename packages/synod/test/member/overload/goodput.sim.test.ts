@@ -20,7 +20,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 
     expect(goodput).toBeGreaterThan(0.8 * linkCapacity)
     // The leader has dropped some writes, which shows that it really was overloaded.
-    expect(loaded.cluster.present(loaded.leader).counters.proposalsShed).toBeGreaterThan(0)
+    expect(loaded.cluster.runningMember(loaded.leader).counters.proposalsShed).toBeGreaterThan(0)
   })
 })
 

@@ -44,7 +44,7 @@ test('writes that wait for an election are served, except those whose callers gi
 
   // No leader can be elected until the links are healed, two seconds after the first writes.
   for (const id of cluster.members) cluster.isolate(id)
-  cluster.run(10_000, () => cluster.present(follower).status.leader === undefined)
+  cluster.run(10_000, () => cluster.runningMember(follower).status.leader === undefined)
 
   // The patient callers wait for longer than the outage lasts. The hasty ones all give up within its first 1.5 seconds.
   const patient = loaded.writeMany(follower, { count: 100, interval: 10, bytes: 20_000, timeout: 6000 })

@@ -5,8 +5,7 @@ import { raftCodec } from '../../../src/protocols/raft/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 // Goal: no member sends a vote or an acknowledgement before the record that backs it is on disk (Figure 2 of the Raft
 // paper, "before responding to RPCs"). Method: a follower with slow syncs receives entries, and then loses its leader.
@@ -17,7 +16,7 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
   cluster.run(200)
   const leader = cluster.leader() ?? 'a'
   const [slow = 'b'] = cluster.followers()
-  const { lastIndex, term } = cluster.present(slow).status
+  const { lastIndex, term } = cluster.runningMember(slow).status
 
   // Record the slow follower's messages that promise something durable.
   const promises: string[] = []
@@ -36,13 +35,13 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
   cluster.node(slow).disk.faults.syncTime = 1_500
   cluster.puts(6, 6, () => leader)
   cluster.run(1_000)
-  expect(cluster.present(slow).status.lastIndex).toBe(lastIndex + 1)
+  expect(cluster.runningMember(slow).status.lastIndex).toBe(lastIndex + 1)
   expect(promises).toEqual([])
   expect(cluster.run(2_000, () => promises.includes('appended'))).toBe(true)
 
   // In the next election, the vote waits for the sync of the new term.
   cluster.kill(leader)
-  expect(cluster.run(2_000, () => cluster.present(slow).status.term > term)).toBe(true)
+  expect(cluster.run(2_000, () => cluster.runningMember(slow).status.term > term)).toBe(true)
   promises.length = 0
   cluster.run(1_000)
   expect(promises).toEqual([])

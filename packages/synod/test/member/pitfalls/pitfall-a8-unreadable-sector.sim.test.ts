@@ -8,8 +8,7 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // then with one, and then once more.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true. `agree()` runs until all members have the same list.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 //
 // The journal's files are called segments. A segment's first block is its head, and its last block is a copy of the
 // head. The records lie in between, followed by zeros. `disk.spoil(file, offset)` makes one block unreadable.
@@ -59,13 +58,13 @@ function expectNoVoteUntilRepaired({ cluster, id }: Setup): string[] {
   cluster.start(id)
   cluster.start(present(firstPeer, 'there are three'))
   cluster.run(5_000)
-  expect(cluster.present(id).phase).toBe('running')
+  expect(cluster.runningMember(id).phase).toBe('running')
   expect(cluster.leader()).toBeUndefined()
 
   cluster.start(present(secondPeer, 'there are three'))
   cluster.run(10_000, () => cluster.leader() !== undefined)
   cluster.puts(1000, 1010)
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 
   return cluster.logs.slice(firstLogLine).filter((line) => line.startsWith(`${id} error`))
 }

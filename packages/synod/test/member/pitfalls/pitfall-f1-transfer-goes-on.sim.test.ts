@@ -5,8 +5,7 @@ import { raftCodec } from '../../../src/protocols/raft/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true. `agree()` runs
-// until all members have the same list.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 // Goal: an interrupted snapshot transfer resumes where it stopped (renegade#634, camunda#14671). Method: every third
 // chunk is lost on its first transmission, and the receiver is then partitioned for longer than its retry interval.
@@ -45,5 +44,5 @@ test('a repeatedly interrupted transfer never restarts from the beginning', () =
   // The transfer was interrupted several times. Each restart would have sent the first chunk again.
   expect(lost.size).toBeGreaterThan(2)
   expect(firstChunkTimes).toHaveLength(1)
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 })

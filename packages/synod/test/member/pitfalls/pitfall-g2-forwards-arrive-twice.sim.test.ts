@@ -6,8 +6,7 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../../src/testing/tally-machine.ts'
 
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `agree()` runs until all members have the same list.
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader.
 
 const kindOf = (frame: Uint8Array): string => readPeerMessage(openFrame(frame, crc32), raftCodec).type
 
@@ -30,12 +29,12 @@ test.each(['oldest first', 'newest first'])('a command that is forwarded twice i
   expect(cluster.leader()).toBe(leader)
 
   for (const frame of order === 'oldest first' ? forwards : forwards.toReversed()) {
-    cluster.present(leader).arrived(origin, frame)
+    cluster.runningMember(leader).arrived(origin, frame)
     cluster.run(50)
   }
   cluster.puts(5, 5, () => origin)
 
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   expect(cluster.machines.get(leader)?.operations).toEqual([1, 2, 3, 4, 5])
 })
 
@@ -57,10 +56,10 @@ test('a lost refusal is resent, and the origin continues', () => {
     refusalsSent++
     return refusalsSent > refusalsToDrop
   }
-  const { term } = cluster.present(leader).status
+  const { term } = cluster.runningMember(leader).status
   // Mark the leader's disk as full. The third member reports a full disk too, so the leader does not hand over to it.
-  for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = false
-  cluster.present(third).disk.reportFullDisk()
+  for (const id of [leader, third]) cluster.runningMember(id).disk.space.hasSpaceHere = false
+  cluster.runningMember(third).disk.reportFullDisk()
 
   const values = [1, 2, 3]
   const answers = values.map((value) => cluster.put(origin, value))
@@ -70,9 +69,9 @@ test('a lost refusal is resent, and the origin continues', () => {
 
   // With free space again, the origin's next commands are applied in the same term.
 
-  for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = true
+  for (const id of [leader, third]) cluster.runningMember(id).disk.space.hasSpaceHere = true
   cluster.puts(4, 5, () => origin)
-  expect(cluster.present(leader).status.term).toBe(term)
+  expect(cluster.runningMember(leader).status.term).toBe(term)
   expect(cluster.machines.get(leader)?.operations).toEqual([4, 5])
 })
 
@@ -93,7 +92,7 @@ test('a forwarded request is resent only after the retry interval', () => {
   }
 
   // In retry intervals: the command is sent at 0, 1 and 2, and the change at 0.5 and 1.5. The test ends at 2.4.
-  const member = cluster.present(origin)
+  const member = cluster.runningMember(origin)
   const { retry } = member.options
   member.submit(tallyOperation(1), { applied: () => undefined, failed: () => undefined, readable: () => undefined })
   cluster.run(retry / 2)

@@ -3,8 +3,7 @@ import type { SnapshotId } from '../../../src/core/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true. `agree()` runs until all members have the same list.
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 // Goal: a snapshot file counts as present only after it is verified. Otherwise a member would match the leader's offer
 // to its own damaged file by name, and install that. Method: a follower and its leader have the same snapshot. The
@@ -14,7 +13,7 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [victim = 'b'] = cluster.followers()
-  const snapshotOf = (id: string): SnapshotId | undefined => cluster.present(id).status.snapshot
+  const snapshotOf = (id: string): SnapshotId | undefined => cluster.runningMember(id).status.snapshot
   const haveSameSnapshot = (): boolean =>
     snapshotOf(leader) !== undefined && snapshotOf(leader)?.index === snapshotOf(victim)?.index
 
@@ -41,5 +40,5 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
   expect(cluster.logs).toContain(`${victim} error the snapshot cannot be used`)
   expect(cluster.logs).toContain(`${victim} info installed a snapshot`)
   expect(cluster.node(victim).disk.files.get(name)?.bytes).toEqual(intactBytes)
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 })

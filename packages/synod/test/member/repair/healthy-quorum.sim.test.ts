@@ -14,7 +14,7 @@ import {
 // the number 4, and puts the copy back.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `putsAt(member, from, to)` appends a range of them. `present(id)` returns a running member.
+// position or the failure. `putsAt(member, from, to)` appends a range of them.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('repairs a voter although a learner has never started', () => {
@@ -79,12 +79,12 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.kill(removed)
     cluster.change(leader, { type: 'remove', id: removed })
     revertAndLeaveStopped(cluster, damaged)
-    const { term } = cluster.present(leader).status
+    const { term } = cluster.runningMember(leader).status
 
     cluster.start(damaged)
 
     expect(runUntilRepaired(cluster, damaged)).toBe(true)
-    expect(cluster.present(damaged).status.term).toBe(term)
+    expect(cluster.runningMember(damaged).status.term).toBe(term)
   })
 
   test('repairs one of two voters that returns before the leader steps down', () => {

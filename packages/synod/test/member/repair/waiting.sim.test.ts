@@ -11,8 +11,8 @@ import {
 // waits for uncommitted entries nor gets outdated responses, and it says what it is waiting for.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `act(id, work)` runs `work` as an event of that member. After
-// `revertAndLeaveStopped`, a member lacks its newest records, and begins its repair at its next start.
+// `act(id, work)` runs `work` as an event of that member. After `revertAndLeaveStopped`, a member lacks its newest
+// records, and begins its repair at its next start.
 
 describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('finishes a repair in an idle cluster although a former leader reports entries that were never committed', () => {
@@ -22,7 +22,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.isolate(former)
     for (let sequence = 1; sequence <= 20; sequence++) {
       const command = { origin: 'x', sequence, checksum: 0, bytes: new Uint8Array() }
-      cluster.act(former, () => cluster.present(former).engine.propose(command))
+      cluster.act(former, () => cluster.runningMember(former).engine.propose(command))
     }
     cluster.run(2000)
     const damaged = present(
@@ -49,7 +49,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.start(damaged)
     cluster.run(5000)
 
-    expect(cluster.present(damaged).status.repairWaitsFor).toMatch(`a response from ${absent}, or `)
+    expect(cluster.runningMember(damaged).status.repairWaitsFor).toMatch(`a response from ${absent}, or `)
     const warnings = cluster.logs.filter((line) => line.includes('the repair is waiting'))
     expect(warnings).toEqual([
       expect.stringContaining(`${damaged} warn the repair is waiting for a response from ${absent}`),
@@ -65,13 +65,13 @@ test('a response that waits for the disk does not reach the next process of the 
   cluster.run(50)
 
   // A member under repair asks its peers for their terms. The response, `tellTerm`, waits behind the stalled sync.
-  cluster.act(stalled, () => cluster.present(stalled).engine.receive({ type: 'askTerm' }, asking))
+  cluster.act(stalled, () => cluster.runningMember(stalled).engine.receive({ type: 'askTerm' }, asking))
 
   // Restart the member that asked, and record what its new process receives.
   cluster.kill(asking)
   cluster.start(asking)
   const received: unknown[] = []
-  const { engine } = cluster.present(asking)
+  const { engine } = cluster.runningMember(asking)
   const receive = engine.receive.bind(engine)
   engine.receive = (message, from) => {
     received.push(message)

@@ -15,7 +15,6 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
 // - `hasRecovered` says whether the voters have used the option to elect the best remaining log.
 // - `missingAt(id, writes)` returns the writes that a member has not applied.
-// - `agree()` runs until all members have the same state.
 
 /** Stops a member, and deletes its snapshot files. Its journal still shows how far its log had reached. */
 function loseSnapshots(cluster: VolumeCluster, id: NodeId): void {
@@ -52,7 +51,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.startAccepting(['b'])
     expect(cluster.takesWrites(5000)).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     for (const id of cluster.members) {
       expect(cluster.missingAt(id, newest)).toEqual([])
       expect(cluster.hasLogged(`${id} warn the cluster has recovered from a reverted majority`)).toBe(true)
@@ -131,7 +130,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.startAccepting()
 
     expect(cluster.takesWrites(5000)).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
   })
 

@@ -19,7 +19,6 @@ import { VolumeCluster } from '../../fixtures/member/volume-cluster.ts'
 // - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` returns whether one is acknowledged in that time.
 // - `hasRecovered` says whether a recovery election has been held.
 // - `missingAt(id, writes)` returns the writes that a member has not applied.
-// - `present(id)` returns a running member. `agree()` runs until all members have the same state.
 
 /** Starts the voters a, b and c. */
 function started(engine: EngineName): VolumeCluster {
@@ -51,7 +50,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(cluster.takesWrites(5000)).toBe(true)
     expect(cluster.hasRecovered).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 
   test('a recovery election needs the vote of every voter', () => {
@@ -94,7 +93,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     // This is the danger: no follower considers itself under repair, and yet a lacks some of c's writes. If a and b
     // elected a leader without c, those writes would be lost.
     const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
-    expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
+    expect(cluster.followers().filter((id) => cluster.runningMember(id).status.repairing)).toEqual([])
     expect(cluster.missingAt('a', newest)).not.toEqual([])
 
     cluster.kill('c')
@@ -102,7 +101,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.start('c')
 
     expect(cluster.takesWrites(5000)).toBe(true)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.missingAt('a', newest)).toEqual([])
   })
 
@@ -113,7 +112,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.startAccepting()
     cluster.takesWrites(5000)
     const leader = present(cluster.leader(), 'the recovery has a winner')
-    const { term } = cluster.present(leader).status
+    const { term } = cluster.runningMember(leader).status
 
     // Replace each follower with a new voter.
     for (const old of cluster.followers()) {
@@ -127,6 +126,6 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     // The unchanged term shows that there was no further election.
     expect(cluster.takesWrites(1000)).toBe(true)
-    expect(cluster.present(leader).status.term).toBe(term)
+    expect(cluster.runningMember(leader).status.term).toBe(term)
   })
 })

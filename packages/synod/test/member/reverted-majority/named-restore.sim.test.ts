@@ -37,12 +37,12 @@ function recovered(engine: EngineName): VolumeCluster {
 
 /** The generation of a member's term. Each recovery election raises it. */
 function generationAt(cluster: VolumeCluster, id: NodeId): number {
-  return generationOf(cluster.present(id).status.term)
+  return generationOf(cluster.runningMember(id).status.term)
 }
 
 /** The names in all members' metadata, according to the log of one member. */
 function recordedAt(cluster: VolumeCluster, id: NodeId): string[] {
-  const contacts = Object.values(cluster.present(id).status.membership.contacts)
+  const contacts = Object.values(cluster.runningMember(id).status.membership.contacts)
   return [...new Set(contacts.flatMap(restoresIn))]
 }
 
@@ -80,12 +80,12 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.startNaming('first', ['a', 'b'])
     expect(cluster.takesWrites(8000)).toBe(false)
     expect(cluster.hasLogged('accept it too: c. If one of them is gone for good, recover from')).toBe(true)
-    expect(cluster.present('a').recoveryObstacle).toContain('accept it too: c.')
+    expect(cluster.runningMember('a').recoveryObstacle).toContain('accept it too: c.')
 
     cluster.startNaming('first', ['c'])
     expect(cluster.takesWrites(5000)).toBe(true)
-    expect(cluster.present('a').recoveryObstacle).toBeUndefined()
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runningMember('a').recoveryObstacle).toBeUndefined()
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.missingAt('a', newest)).toEqual([])
   })
 
@@ -109,9 +109,9 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a recorded name does nothing, even after snapshots have replaced the record', () => {
     const cluster = recovered(engine)
     const generation = generationAt(cluster, 'a')
-    const recordedThrough = cluster.present('a').status.decided
+    const recordedThrough = cluster.runningMember('a').status.decided
     cluster.operate(6000)
-    expect(cluster.present('a').status.snapshot?.index).toBeGreaterThan(recordedThrough)
+    expect(cluster.runningMember('a').status.snapshot?.index).toBeGreaterThan(recordedThrough)
 
     for (const id of cluster.members) cluster.powerCut(id)
     cluster.start('a')
@@ -183,7 +183,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     for (const id of cluster.members) {
       expect(cluster.hasRecovered).toBe(false)
       // Restart a follower, so that the cluster keeps its leader.
-      if (cluster.leader() === id) cluster.present(id).transfer()
+      if (cluster.leader() === id) cluster.runningMember(id).transfer()
       cluster.operate(500)
       cluster.startNaming('first', [id])
       cluster.operate(500)
@@ -192,7 +192,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     expect(cluster.hasRecovered).toBe(true)
     expect(recordedAt(cluster, 'a')).toEqual(['first'])
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.missingAt('a', cluster.acknowledged)).toEqual([])
   })
 

@@ -4,7 +4,7 @@ import { expectWritesAt, setSyncTime, slowSync, termsOf, writeInBackground } fro
 
 // Members elect a leader although a sync, which each vote needs, takes three election timeouts.
 //
-// A new cluster is already running, and has the leader `leaderId`. `present(id)` returns a running member.
+// A new cluster is already running, and has the leader `leaderId`.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each(['idle', 'busy'])(
@@ -56,7 +56,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.kill(cluster.leaderId)
     cluster.run(3 * slowSync)
 
-    expect(followers.filter((id) => cluster.present(id).status.leading)).toHaveLength(1)
+    expect(followers.filter((id) => cluster.runningMember(id).status.leading)).toHaveLength(1)
     expect(termsOf(cluster, followers)).toEqual(nextTerms)
   })
 
@@ -71,7 +71,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.isolate(leader)
     cluster.run(15 * slowSync)
 
-    expect(followers.filter((id) => cluster.present(id).status.leading)).toHaveLength(1)
+    expect(followers.filter((id) => cluster.runningMember(id).status.leading)).toHaveLength(1)
     expectWritesAt(cluster, followers)
   })
 })

@@ -11,9 +11,8 @@ import {
 // A leader whose disk is slower than those of the other voters is replaced quickly. An operator can also replace it
 // while all disks are slow.
 //
-// A new cluster is already running, and has the leader `leaderId`. `present(id)` returns a running member, and
-// `run(ms)` lets simulated time pass. `slowSync` is three election timeouts. A member notices a slow disk only while it
-// syncs, so each test starts a write.
+// A new cluster is already running, and has the leader `leaderId`. `run(ms)` lets simulated time pass. `slowSync` is
+// three election timeouts. A member notices a slow disk only while it syncs, so each test starts a write.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each([
@@ -30,7 +29,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     writeInBackground(cluster, engine === 'pbft' ? (followers[0] ?? '') : leader)
     cluster.run(1.5 * electionTimeout)
 
-    expect(followers.filter((id) => cluster.present(id).status.leading)).toHaveLength(1)
+    expect(followers.filter((id) => cluster.runningMember(id).status.leading)).toHaveLength(1)
   })
 })
 
@@ -46,11 +45,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     writeInBackground(cluster, leader)
     cluster.run(1)
 
-    cluster.present(leader).transfer(successor)
+    cluster.runningMember(leader).transfer(successor)
     cluster.run(12 * slowSync)
     const change = cluster.change(successor, { type: 'remove', id: leader })
 
-    expect(cluster.present(successor).status.leading).toBe(true)
+    expect(cluster.runningMember(successor).status.leading).toBe(true)
     // Only a change that succeeds returns the new membership.
     expect(change).toHaveProperty('membership')
   })
@@ -69,6 +68,6 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     writeInBackground(cluster, leader)
     cluster.run(1.5 * electionTimeout)
 
-    expect(cluster.present(leader).status.leading).toBe(false)
+    expect(cluster.runningMember(leader).status.leading).toBe(false)
   })
 })

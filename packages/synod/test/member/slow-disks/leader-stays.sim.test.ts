@@ -51,7 +51,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   // A leader makes way for disks that are twice as fast as its own, so it must not mistake two syncs for one.
   test('the two syncs at the end of a journal segment are measured separately', () => {
     const cluster = new HealthCluster(engine)
-    const { disk, core } = cluster.present(cluster.leaderId)
+    const { disk, core } = cluster.runningMember(cluster.leaderId)
     const lastSegment = disk.journal.segments.nextId + 8
     const stream = seeded(1)
     setSyncTime(cluster, cluster.members, slowSync)

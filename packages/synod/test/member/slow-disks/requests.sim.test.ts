@@ -11,7 +11,7 @@ import {
 // On slow disks, writes take no longer than the syncs explain, and reads do not wait for syncs at all.
 //
 // A new cluster is already running, and has the leader `leaderId`. `problemsDuring` runs for some election timeouts,
-// and returns the problem that each member has reported of itself. `present(id)` returns a running member.
+// and returns the problem that each member has reported of itself.
 //
 // The replicated state is a list of the written values. A write's `outcome` is a number once it has succeeded, and a
 // read has its `list` once it was served.
@@ -19,7 +19,7 @@ import {
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test('a write that takes longer than the request timeout succeeds if slow disks explain it', () => {
     const cluster = new HealthCluster(engine)
-    const requestTimeout = cluster.present('a').options.proposals.patience
+    const requestTimeout = cluster.runningMember('a').options.proposals.patience
     setSyncTime(cluster, cluster.members, 0.7 * requestTimeout)
     // The members learn from this write how slow the disks are.
     writeInBackground(cluster, cluster.leaderId)
@@ -57,7 +57,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   // that it has received. The leader can confirm a read with that.
   test('a sign of life from an earlier term confirms no read', () => {
     const cluster = new HealthCluster(engine)
-    const leader = cluster.present(cluster.leaderId)
+    const leader = cluster.runningMember(cluster.leaderId)
     const [follower = ''] = cluster.followers()
     // The leader is cut off, so only the signs that the test gives it can confirm this read.
     cluster.isolate(cluster.leaderId)

@@ -7,14 +7,13 @@ import { slowestLink, startLedByA } from '../../fixtures/member/slow-links.ts'
 // dead one. `slowestLink` is the worst link that Synod supports: a round trip of 300 ms, and 10 Mbit/s.
 //
 // Times are simulated, in milliseconds. `timeWrites` and `timeReads` make `count` requests at each given member,
-// `interval` apart, and return their latencies. A failure counts as Infinity. `present(id)` returns a running member.
-// `run(ms, until)` returns whether `until` became true in that time. `agree()` runs until all members have the same
-// state.
+// `interval` apart, and return their latencies. A failure counts as Infinity. `run(ms, until)` returns whether `until`
+// became true in that time.
 
 describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   test('the slowest supported links serve reads and writes at every member, under one leader', () => {
     const { cluster, timeWrites, timeReads } = startLedByA(engine, { links: slowestLink })
-    const { term } = cluster.present('a').status
+    const { term } = cluster.runningMember('a').status
 
     const reads = timeReads(cluster.members, { count: 10, interval: 70 })
     const writes = timeWrites(cluster.members, { bytes: 100, count: 20, interval: 200 })
@@ -23,7 +22,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     // PBFT, which has more phases.
     expect(Math.max(...reads)).toBeLessThan(1.1 * slowestLink.roundTrip)
     expect(Math.max(...writes)).toBeLessThan(4.5 * slowestLink.roundTrip)
-    expect(cluster.present('a').status.term).toBe(term)
+    expect(cluster.runningMember('a').status.term).toBe(term)
   })
 
   test('a distant follower catches up after a restart, without further writes', () => {
@@ -34,7 +33,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     timeWrites(['a'], { bytes: 100, count: 20, interval: 100 })
     cluster.start(last)
 
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 
   test('a leader that dies with large values in flight is replaced', () => {
@@ -71,7 +70,8 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     // The writes last four seconds, and the promotion is requested halfway. They amount to 0.16 Mbit/s, which is more
     // than the slower link carries.
     let outcome: unknown
-    const promote = () => cluster.present('a').change([{ type: 'promote', id: 'c' }], (result) => (outcome = result))
+    const promote = () =>
+      cluster.runningMember('a').change([{ type: 'promote', id: 'c' }], (result) => (outcome = result))
     cluster.schedule.after(2000, () => cluster.act('a', promote))
     timeWrites(['a'], { bytes: 1000, count: 80, interval: 50 })
 
@@ -80,12 +80,12 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
 
   test('a value that takes six election timeouts to arrive does not cost the leader its term', () => {
     const { cluster, timeWrites } = startLedByA(engine, { links: { roundTrip: 60, megabits: 1 } })
-    const { term } = cluster.present('a').status
+    const { term } = cluster.runningMember('a').status
 
     // 750,000 bytes take six seconds at 1 Mbit/s.
     const latencies = timeWrites(['a'], { bytes: 750_000 })
     expect(latencies).not.toContain(Infinity)
-    expect(cluster.present('a').status.term).toBe(term)
+    expect(cluster.runningMember('a').status.term).toBe(term)
   })
 
   test('a leader does not wait forever for a transfer', () => {
@@ -93,12 +93,12 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
 
     // This value would take a minute to arrive.
     timeWrites(['a'], { bytes: 750_000 })
-    expect(cluster.run(15_000, () => !cluster.present('a').status.leading)).toBe(true)
+    expect(cluster.run(15_000, () => !cluster.runningMember('a').status.leading)).toBe(true)
   })
 
   test('failover takes one election', () => {
     const { cluster, timeWrites } = startLedByA(engine, { links: slowestLink })
-    const { term } = cluster.present('a').status
+    const { term } = cluster.runningMember('a').status
 
     cluster.kill('a')
 
@@ -106,6 +106,6 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
     // This is the fewest round trips that a failover needs: see "Between regions" in bench/results.md.
     const idealFailoverAndWrite = 3.5 * slowestLink.roundTrip
     expect(latency).toBeLessThan(1.5 * idealFailoverAndWrite)
-    expect(cluster.present('b').status.term).toBe(term + 1)
+    expect(cluster.runningMember('b').status.term).toBe(term + 1)
   })
 })

@@ -7,8 +7,7 @@ import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/sl
 // twice. It is always a little above 1, because of headers and heartbeats.
 //
 // Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
-// returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `agree()` runs until
-// all members have the same state.
+// returns their latencies. A failure counts as Infinity.
 
 describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
   test.each([
@@ -17,7 +16,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     { at: 'b', roundTrip: 1 },
   ])('large values cross a narrow link once: at $at, $roundTrip ms', ({ at, roundTrip }) => {
     const { cluster, timeWrites, bytesSent } = startLedByA(engine, { links: { roundTrip, megabits: 10 } })
-    const { term } = cluster.present('a').status
+    const { term } = cluster.runningMember('a').status
 
     const latencies = timeWrites([at], { bytes: 100_000, count: 30, interval: 1 })
     expect(latencies).not.toContain(Infinity)
@@ -26,7 +25,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
     const copiesOnBusiestLink = Math.max(...Object.values(bytesSent)) / (30 * 100_000)
     expect(copiesOnBusiestLink).toBeLessThan(1.15)
     // The busy links have not caused an election.
-    expect(cluster.present('a').status.term).toBe(term)
+    expect(cluster.runningMember('a').status.term).toBe(term)
   })
 
   test('a follower behind a narrow link is sent each value once, while the others go ahead', () => {
@@ -36,7 +35,7 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 
     timeWrites(['a'], { bytes: 100_000, count: 40, interval: 10 })
 
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     // A lagging PBFT replica also fetches from each peer in turn.
     const copiesSent = (bytesSent[`a>${far}`] ?? 0) / (40 * 100_000)
     expect(copiesSent).toBeLessThan(engine === 'pbft' ? 1.6 : 1.1)
@@ -74,7 +73,7 @@ test('a distant Raft follower that restarts during writes is sent the missing en
   cluster.schedule.after(3000, () => cluster.start('c'))
   timeWrites(['a'], { bytes: 2500, count: 120, interval: 50 })
 
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   const copiesSent = (bytesSent['a>c'] ?? 0) / (120 * 2500)
   expect(copiesSent).toBeLessThan(1.3)
 })

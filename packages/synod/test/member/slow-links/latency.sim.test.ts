@@ -6,9 +6,8 @@ import { regionalLink, startLedByA, syncTime, type LinkedCluster } from '../../f
 // `1.15 * x` allows 15% more than the ideal value x.
 //
 // Times are simulated, in milliseconds. `timeWrites` and `timeReads` make `count` requests at each given member,
-// `interval` apart, and return their latencies. A failure counts as Infinity. `present(id)` returns a running member.
-// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
-// drops it by returning false.
+// `interval` apart, and return their latencies. A failure counts as Infinity. `run(ms, until)` returns whether `until`
+// became true in that time. `onFrame` sees each message between members, and drops it by returning false.
 
 /** The ideal latency of a write at the leader: a round trip of 60 ms to a follower, and a disk sync of 2 ms. */
 const idealWriteAtLeader = regionalLink.roundTrip + syncTime
@@ -39,7 +38,9 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
         latencies.push(cluster.now - began)
         cluster.schedule.after(0, () => cluster.act('b', keepWriting))
       }
-      cluster.present('b').submit(new Uint8Array(100_000), { applied, readable: applied, failed: () => expect.fail() })
+      cluster
+        .runningMember('b')
+        .submit(new Uint8Array(100_000), { applied, readable: applied, failed: () => expect.fail() })
     }
 
     const callers = 16
@@ -89,7 +90,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have no
   /** Starts a cluster whose leader believes that a round trip takes no time, although it takes 60 ms. */
   function withStaleRoundTrips(): LinkedCluster {
     const world = startLedByA(engine, { links: regionalLink })
-    vi.spyOn(world.cluster.present('a').core.links, 'roundTrip').mockReturnValue(0)
+    vi.spyOn(world.cluster.runningMember('a').core.links, 'roundTrip').mockReturnValue(0)
     return world
   }
 
@@ -103,12 +104,12 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s, before the links have no
 
   test('a heavy load is still batched', () => {
     const { cluster, timeWrites } = withStaleRoundTrips()
-    const before = cluster.present('a').status.lastIndex
+    const before = cluster.runningMember('a').status.lastIndex
 
     timeWrites(['a'], { bytes: 100, count: 1000, interval: 0.25 })
 
     // The 1,000 writes must have been combined into a few log entries.
-    const entriesForAllWrites = cluster.present('a').status.lastIndex - before
+    const entriesForAllWrites = cluster.runningMember('a').status.lastIndex - before
     expect(entriesForAllWrites).toBeLessThan(20)
   })
 })

@@ -6,9 +6,8 @@ import { ignoreOutcome } from '../../fixtures/member/tally-cluster.ts'
 // A Multi-Paxos candidate must collect the undecided values from a quorum, each of which sends them in a _report_. The
 // election succeeds even if a report takes several election timeouts to arrive.
 //
-// Times are simulated, in milliseconds, and the election timeout is one second. `present(id)` returns a running member.
-// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
-// drops it by returning false.
+// Times are simulated, in milliseconds, and the election timeout is one second. `run(ms, until)` returns whether
+// `until` became true in that time. `onFrame` sees each message between members, and drops it by returning false.
 
 /** On the tests' links of 1 Mbit/s, a value of this size takes three seconds to send. */
 const valueBytes = 375_000
@@ -20,13 +19,13 @@ describe('a Multi-Paxos leader dies with an undecided value that takes three ele
   /** Starts `size` members, and kills the leader a once a large value has reached all followers except `missedBy`. */
   function killLeaderWithValueInFlight({ size, missedBy }: { size: number; missedBy?: NodeId }) {
     const { cluster, timeWrites } = startLedByA('multi-paxos', { links: { roundTrip: 300, megabits: 1 }, size })
-    const { term } = cluster.present('a').status
+    const { term } = cluster.runningMember('a').status
 
     cluster.onFrame = (from, to, frame) => {
       const isDropped = from === 'a' && to === missedBy && carriesTheValue(frame)
       return !isDropped
     }
-    cluster.act('a', () => cluster.present('a').submit(new Uint8Array(valueBytes), ignoreOutcome))
+    cluster.act('a', () => cluster.runningMember('a').submit(new Uint8Array(valueBytes), ignoreOutcome))
 
     // The value takes three seconds to send, and half a round trip to arrive. No response has reached the leader yet.
     cluster.run(3200)
@@ -45,7 +44,7 @@ describe('a Multi-Paxos leader dies with an undecided value that takes three ele
     const latencies = timeWrites(['c'], { bytes: 10 })
     expect(latencies).not.toContain(Infinity)
     // Each ballot has a term of its own, so there was only one.
-    expect(cluster.present('c').status.term).toBe(term + 1)
+    expect(cluster.runningMember('c').status.term).toBe(term + 1)
   })
 
   test('a candidate that drops the report makes way for another', () => {
@@ -56,6 +55,6 @@ describe('a Multi-Paxos leader dies with an undecided value that takes three ele
       const isDropped = to === 'b' && carriesTheValue(frame)
       return !isDropped
     }
-    expect(cluster.run(30_000, () => cluster.present('c').status.leading)).toBe(true)
+    expect(cluster.run(30_000, () => cluster.runningMember('c').status.leading)).toBe(true)
   })
 })

@@ -4,8 +4,7 @@ import { regionalLink, slowestLink, startLedByA } from '../../fixtures/member/sl
 // Over long links, PBFT has several commands in flight without extra delay, and keeps its primary, the member a.
 //
 // Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
-// returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `agree()` runs until
-// all members have the same state. A message takes 30 ms over a `regionalLink`.
+// returns their latencies. A failure counts as Infinity. A message takes 30 ms over a `regionalLink`.
 
 describe('PBFT between regions', () => {
   test('a write takes three message delays at the primary, and four at a backup', () => {
@@ -24,7 +23,7 @@ describe('PBFT between regions', () => {
 
   test('a member has one command in flight while a peer runs an earlier release', () => {
     const { cluster, timeWrites } = startLedByA('pbft', { links: regionalLink })
-    vi.spyOn(cluster.present('a').core.links, 'releaseOf').mockImplementation((id) =>
+    vi.spyOn(cluster.runningMember('a').core.links, 'releaseOf').mockImplementation((id) =>
       id === 'd' ? 'earlier' : 'current',
     )
 
@@ -35,7 +34,7 @@ describe('PBFT between regions', () => {
 
   test('the operations of a skipped command are proposed again, and applied once', () => {
     const { cluster, timeWrites } = startLedByA('pbft', { links: regionalLink })
-    const { engine } = cluster.present('a')
+    const { engine } = cluster.runningMember('a')
     const receive = engine.receive.bind(engine)
     // A request names its sender's previous one in `after`, so that the primary queues it behind that one. Without the
     // field, each request replaces the one that is waiting, which is thereby skipped.
@@ -45,7 +44,7 @@ describe('PBFT between regions', () => {
     // A write at a backup takes 120 ms, and a skipped one is made twice.
     expect(Math.max(...latencies)).toBeGreaterThan(2 * 120)
     expect(latencies).not.toContain(Infinity)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.read('c')).toHaveLength(5)
   })
 })
@@ -59,5 +58,5 @@ test('PBFT keeps its primary if a large value must reach the only distant replic
 
   expect(latency).toBeLessThan(2000)
   // The term is PBFT's view, so no view change has happened.
-  expect(cluster.present('d').status.term).toBe(0)
+  expect(cluster.runningMember('d').status.term).toBe(0)
 })

@@ -5,8 +5,8 @@ import { exactly, regionalLink, startLedByA } from '../../fixtures/member/slow-l
 // Over long links, reads succeed, and skip no round trip that they need to be linearizable.
 //
 // Times are simulated, in milliseconds. `timeReads` makes `count` requests at each given member, `interval` apart, and
-// returns their latencies. A failure counts as Infinity. `present(id)` returns a running member. `onFrame` sees each
-// message between members, and drops it by returning false.
+// returns their latencies. A failure counts as Infinity. `onFrame` sees each message between members, and drops it by
+// returning false.
 
 describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
   test('a late response serves reads, even if the link was not known to be slow', () => {
@@ -37,7 +37,7 @@ describe.each<EngineName>(['raft', 'multi-paxos'])('%s', (engine) => {
 
   test('a read does not confirm the leader from a member under repair, or from a later term', () => {
     const { cluster, timeReads, messageTypeOf } = startLedByA(engine, { links: regionalLink })
-    const { status, core } = cluster.present('b')
+    const { status, core } = cluster.runningMember('b')
 
     // A member under repair may have forgotten a vote for a later leader, so its request must not count.
     vi.spyOn(status, 'repairing', 'get').mockReturnValue(true)

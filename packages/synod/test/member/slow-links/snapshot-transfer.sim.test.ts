@@ -6,8 +6,7 @@ import { exactly, regionalLink, startLedByA } from '../../fixtures/member/slow-l
 //
 // Times are simulated, in milliseconds. `timeWrites` makes `count` requests at each given member, `interval` apart, and
 // returns their latencies. A failure counts as Infinity. `run(ms, until)` returns whether `until` became true in that
-// time. `agree()` runs until all members have the same state. `onFrame` sees each message between members, and drops it
-// by returning false.
+// time. `onFrame` sees each message between members, and drops it by returning false.
 
 // When no chunk arrives for a while, the follower repeats its requests. After a stall, the new chunks then queue behind
 // the duplicates. If the follower took that wait for another stall, it would cause more duplicates, again and again.
@@ -57,7 +56,7 @@ test('a snapshot transfer keeps many requests in flight', () => {
     return true
   }
   cluster.start('c')
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 
   // With one request at a time, these chunks would take more than 400 round trips.
   expect(chunkTimes.length).toBeGreaterThan(400)

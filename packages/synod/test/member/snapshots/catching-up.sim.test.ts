@@ -6,8 +6,7 @@ import { numbersFromTo, TallyCluster } from '../../fixtures/member/tally-cluster
 //
 // The simulated cluster replicates a list of numbers. `startPut(member, number)` submits one without waiting.
 // `puts(from, to)` appends a range of them at the leader, and `putsAt` at a given member. A few hundred are enough to
-// make the leader discard entries. `present(id)` returns a running member. `run(ms, until?)` advances the simulated
-// time, and `agree()` runs until all members have the same state.
+// make the leader discard entries. `run(ms, until?)` advances the simulated time.
 
 describe('a member', () => {
   it('catches up from a chunked snapshot after a long absence', () => {
@@ -20,7 +19,7 @@ describe('a member', () => {
 
     cluster.start(away)
 
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.machines.get(away)?.operations).toEqual(numbersFromTo(1, 400))
     expect(cluster.logs).toContain(`${away} info installed a snapshot`)
   })
@@ -58,7 +57,7 @@ describe('a member', () => {
     // Until it has installed the snapshot, the member is connected for only 4 ms at a time. Each interruption outlasts
     // its retry interval of 50 ms.
     cluster.start(away)
-    for (let i = 0; i < 200 && cluster.present(away).applied === 0; i++) {
+    for (let i = 0; i < 200 && cluster.runningMember(away).applied === 0; i++) {
       cluster.run(4)
       cluster.isolate(away)
       cluster.run(60)
@@ -66,10 +65,10 @@ describe('a member', () => {
     }
 
     // It has installed the snapshot while the interruptions went on.
-    expect(cluster.present(away).applied).toBeGreaterThan(0)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runningMember(away).applied).toBeGreaterThan(0)
+    expect(cluster.runUntilAgreed()).toBe(true)
     // The interruptions have caused few elections, if any.
     const leader = cluster.leader() ?? 'a'
-    expect(cluster.present(leader).status.term).toBeLessThan(5)
+    expect(cluster.runningMember(leader).status.term).toBeLessThan(5)
   })
 })

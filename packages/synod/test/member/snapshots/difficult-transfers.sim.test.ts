@@ -7,9 +7,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // A Raft follower gets its leader's snapshot even if the transfer is slow, or must be repeated.
 //
 // The simulated cluster replicates a list of numbers. `puts(from, to)` appends a range of them at the leader.
-// `present(id)` returns a running member. `run(ms, until)` returns whether `until` became true in that time. `agree()`
-// runs until all members have the same state. `onFrame` sees each message between members, and drops it by returning
-// false.
+// `run(ms, until)` returns whether `until` became true in that time. `onFrame` sees each message between members, and
+// drops it by returning false.
 
 describe('a snapshot', () => {
   it('reaches a follower that fetches more slowly than its leader takes new ones', () => {
@@ -34,9 +33,9 @@ describe('a snapshot', () => {
     // A write every 5 ms keeps the leader busy for all 10 seconds, so the follower cannot wait for a quiet moment.
     new BackgroundClient(cluster).submitSeries({ first: 702, count: 2_000, interval: 5 })
 
-    expect(cluster.run(10_000, () => cluster.present(slow).applied > 701)).toBe(true)
+    expect(cluster.run(10_000, () => cluster.runningMember(slow).applied > 701)).toBe(true)
     expect(cluster.logs).toContain(`${slow} info installed a snapshot`)
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 
   it('that is unreadable right after its transfer is fetched again', () => {
@@ -59,8 +58,8 @@ describe('a snapshot', () => {
     cluster.puts(1, 200)
     cluster.heal()
 
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
     expect(cluster.logs).toContain(`${slow} warn a fetched snapshot is damaged: it will be fetched again`)
-    expect(cluster.present(slow).phase).toBe('running')
+    expect(cluster.runningMember(slow).phase).toBe('running')
   })
 })

@@ -8,7 +8,7 @@ import { errorsLoggedBy, restartAndRun } from '../../fixtures/member/background-
 // `snapshot-incoming`, and gets its final name when it is complete.
 //
 // The simulated cluster replicates a list of numbers, and `puts(from, to)` appends a range of them. `run(ms, until)`
-// returns whether `until` became true in that time. `agree()` runs until all members have the same state.
+// returns whether `until` became true in that time.
 
 /** Delays disk operations while it is closed. */
 class Gate {
@@ -89,6 +89,6 @@ describe('a snapshot', () => {
     cluster.run(10)
     restartAndRun(cluster, slow)
     expect(errorsLoggedBy(cluster, slow)).toEqual([])
-    expect(cluster.agree()).toBe(true)
+    expect(cluster.runUntilAgreed()).toBe(true)
   })
 })

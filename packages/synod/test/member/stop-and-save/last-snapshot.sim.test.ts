@@ -15,9 +15,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // most `gracePeriod`, three seconds, for its requests to complete and for another member to take over.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member. `run(ms, until)` returns whether `until` became true in that time. `agree()` runs until all members have the
-// same state.
+// position or the failure. `puts(from, to)` appends a range of them at the leader. `run(ms, until)` returns whether
+// `until` became true in that time.
 
 /**
  * Makes each snapshot of this member take about this long, by putting empty pieces before the real ones. A member
@@ -30,7 +29,7 @@ function slowDownSnapshots(cluster: TallyCluster, id: NodeId, { durationMs }: { 
   const snapshot = machine.snapshot.bind(machine)
   machine.snapshot = () => {
     const source = snapshot()
-    let emptyPieces = durationMs * cluster.present(id).options.snapshots.piecesPerTurn
+    let emptyPieces = durationMs * cluster.runningMember(id).options.snapshots.piecesPerTurn
     return { next: () => (emptyPieces-- > 0 ? new Uint8Array(0) : source.next()), close: () => source.close() }
   }
 }
@@ -47,7 +46,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
     for (let value = 6; value < 500 && cluster.isUp(id); value++) cluster.put(writer, value)
 
     expect(stop.outcome).toBe('stopped')
-    expect(cluster.present(writer).applied).toBeGreaterThan(stop.applied)
+    expect(cluster.runningMember(writer).applied).toBeGreaterThan(stop.applied)
     expect(snapshotIndexAfterRestart(cluster, id)).toBe(stop.applied)
   })
 
@@ -74,7 +73,7 @@ test('a snapshot in progress is followed by one of the later entries', () => {
   const [id = ''] = cluster.followers()
   slowDownSnapshots(cluster, id, { durationMs: 200 })
   // Write until the member begins a regular snapshot. That snapshot is too early to contain the number 100.
-  for (let value = 6; !cluster.present(id).snapshots.taker.busy; value++) cluster.put(id, value)
+  for (let value = 6; !cluster.runningMember(id).snapshots.taker.busy; value++) cluster.put(id, value)
   cluster.put(id, 100)
 
   const stop = stopAndWait(cluster, id)
@@ -106,6 +105,6 @@ test('a lagging peer catches up from the log after the others have restarted', (
   }
   cluster.start('c')
 
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   expect(cluster.logs.filter((line) => line.includes('installed a snapshot'))).toEqual([])
 })

@@ -5,21 +5,20 @@ import { restart, startWithThreeWrites, untilWatermarksAreSaved } from '../../fi
 // saves its own and its peers' watermarks in the file `watermarks`, so that lost records are noticed after a restart.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `puts(from, to)` appends a range of them at the leader. `present(id)` returns a running
-// member.
+// position or the failure. `puts(from, to)` appends a range of them at the leader.
 
 test('a member remembers the watermarks of its peers through restarts in quick succession', () => {
   const cluster = startWithThreeWrites('raft')
   cluster.kill('b')
   cluster.run(untilWatermarksAreSaved)
-  const seen = cluster.present('a').lastSeen('b')
+  const seen = cluster.runningMember('a').lastSeen('b')
   cluster.kill('c')
 
   for (let i = 0; i < 2; i++) restart(cluster, 'a')
 
   // b has started only once.
   expect(seen?.epoch).toBe(1)
-  expect(cluster.present('a').lastSeen('b')).toEqual(seen)
+  expect(cluster.runningMember('a').lastSeen('b')).toEqual(seen)
 })
 
 test('a damaged watermark file is replaced', () => {
@@ -35,7 +34,7 @@ test('a damaged watermark file is replaced', () => {
 
 test('a single member halts if its newest segment is missing together with the spare one', () => {
   const cluster = startWithThreeWrites('raft', ['a'])
-  const { segments } = cluster.present('a').journal
+  const { segments } = cluster.runningMember('a').journal
   // Write until the journal has moved on to its second file (segment). The third is the spare one.
   while (segments.lastId === 1) cluster.puts(4, 4)
   cluster.run(10)

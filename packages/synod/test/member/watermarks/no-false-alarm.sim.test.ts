@@ -7,13 +7,13 @@ import { restart, startWithThreeWrites } from '../../fixtures/member/watermark-c
 // old watermark must not make it believe that.
 //
 // The simulated cluster replicates a list of numbers. `put(member, number, timeout?)` appends one, and returns its
-// position or the failure. `present(id)` returns a running member.
+// position or the failure.
 
 test('one Byzantine peer cannot halt a member with a false watermark', () => {
   const cluster = startWithThreeWrites('pbft')
   // A watermark's `epoch` counts the member's starts. Member b claims to have seen d in an epoch far in the future.
-  const seen = present(cluster.present('b').lastSeen('d'), 'a watermark')
-  cluster.present('b').lastSeen = () => ({ ...seen, epoch: 2 ** 32 - 1 })
+  const seen = present(cluster.runningMember('b').lastSeen('d'), 'a watermark')
+  cluster.runningMember('b').lastSeen = () => ({ ...seen, epoch: 2 ** 32 - 1 })
 
   // If d believed b, it would halt, and this fourth write would fail.
   restart(cluster, 'd')

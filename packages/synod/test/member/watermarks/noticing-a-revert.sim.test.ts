@@ -13,7 +13,6 @@ import { restart, startWithThreeWrites, untilWatermarksAreSaved } from '../../fi
 //
 // - `put(member, number)` appends one, and returns its position or the failure.
 // - `puts(from, to)` appends a range at the leader, and `putsAt(member, from, to)` at the given member.
-// - `present(id)` returns a running member.
 // - `run(ms, until)` lets time pass, and returns whether `until` became true.
 //
 // The tests copy a follower's disk and then append 4, so that going back to the copy loses a write.
@@ -69,7 +68,7 @@ test('a reverted member does not report damage, even if it restarts during its r
   const atFirstStart = cluster.logs.join('\n')
   restart(cluster, id)
 
-  expect(cluster.present(id).status.repairing).toBe(true)
+  expect(cluster.runningMember(id).status.repairing).toBe(true)
   expect(atFirstStart).toContain(`${id} error the data directory is an older copy: this member neither votes`)
   expect(atFirstStart).not.toContain('the disk has lost records')
   expect(cluster.logs.join('\n')).not.toContain('corrupt')
@@ -101,7 +100,7 @@ test('the records of starts that crash at once do not hide a revert', () => {
   // Each start appends to the journal. Those records must not pass for the ones that the revert has lost.
   for (let i = 0; i < 20; i++) {
     cluster.start(id)
-    cluster.run(100, () => cluster.present(id).journal.appended > 0)
+    cluster.run(100, () => cluster.runningMember(id).journal.appended > 0)
     cluster.kill(id)
   }
 
@@ -116,7 +115,7 @@ test('if no peer remembers the lost run, a command of that run in the log reveal
   cluster.putsAt(id, 4, 4)
 
   // The peers report no watermarks, like those of an earlier release.
-  for (const each of cluster.members) cluster.present(each).lastSeen = () => undefined
+  for (const each of cluster.members) cluster.runningMember(each).lastSeen = () => undefined
   cluster.kill(id)
   revert()
   cluster.start(id)
@@ -135,7 +134,7 @@ test('a member that is stopped just as it notices a revert records it first', ()
   cluster.kill(id)
   revert()
   cluster.start(id)
-  const member = cluster.present(id)
+  const member = cluster.runningMember(id)
   expect(cluster.run(500, () => member.state.lifecycle.type === 'reverted')).toBe(true)
 
   // By the time that `stop` calls back, the revert must be among the member's saved records.

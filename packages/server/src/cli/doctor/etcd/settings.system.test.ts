@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { fileWith, runDoctorOn } from '../../../../test/fixtures/doctor/etcd-settings-file.ts'
 import { folderWith } from '../../../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../../../test/fixtures/ports.ts'
-import { runHere } from '../../../../test/fixtures/processes.ts'
+import { runCommandInProcess } from '../../../../test/fixtures/processes.ts'
 import type { Finding } from '../finding.ts'
 
 // Before etcd is stopped, `synod doctor --etcd FILE` tells the operator of every setting that Synod would refuse,
@@ -61,14 +61,14 @@ test.each([
   ['some text', 'is not a systemd unit, a Pod manifest'],
   ['kind: *missing', 'Unresolved alias'],
 ])('the file %j is rejected', async (text, message) => {
-  expect(await runHere(['doctor', '--etcd', fileWith(text)])).toMatchObject({
+  expect(await runCommandInProcess(['doctor', '--etcd', fileWith(text)])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining(message),
   })
 })
 
 test('a flag beside --etcd is not silently ignored', async () => {
-  expect(await runHere(['doctor', '--etcd', 'etcd.yaml', '--name', 'a'])).toMatchObject({
+  expect(await runCommandInProcess(['doctor', '--etcd', 'etcd.yaml', '--name', 'a'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('set --name there'),
   })

@@ -3,6 +3,7 @@
 // So the package exports the subclasses below, which build their members from the adapters of `Member` and `Raft`.
 // Those adapters have the former names too.
 
+import type { NodeId } from '../../../core/index.ts'
 import type { Durable as RaftDurable, Message as RaftMessage } from '../../../protocols/raft/index.ts'
 import * as current from '../../../testing/member-world.ts'
 import { raftParts, type RaftWorldOptions } from '../../../testing/raft-world.ts'
@@ -59,5 +60,15 @@ export class RaftWorld<Context> extends MemberWorld<RaftMessage, RaftDurable, Co
 export class TallyCluster extends TallyWorld<RaftMessage, RaftDurable, RaftMember<TallyContext>> {
   constructor(options: Partial<RaftWorldOptions<TallyContext>> = {}) {
     super(['a', 'b', 'c'], raftParts(options.raft, Raft), options, (parts) => new Member(parts))
+  }
+
+  /** Returns the node's member. Throws if it was killed or has never started. */
+  present(id: NodeId): RaftMember<TallyContext> {
+    return this.runningMember(id)
+  }
+
+  /** Runs until all members have the same tally. Returns false if they do not in time. */
+  agree(): boolean {
+    return this.runUntilAgreed()
   }
 }

@@ -103,7 +103,7 @@ function copyCutOffLeader<Message, Durable>(
   leader: NodeId,
 ): ReadonlyMap<string, Uint8Array> {
   for (const id of cluster.voters) cluster.cut.add(`${leader}>${id}`)
-  for (let i = 0; i < cluster.present(leader).options.proposals.undecided; i++) {
+  for (let i = 0; i < cluster.runningMember(leader).options.proposals.undecided; i++) {
     cluster.submitUnawaited(leader)
     cluster.run(5)
   }

@@ -100,14 +100,14 @@ export class RestoredCluster<Message, Durable> extends TallyWorld<Message, Durab
   /** Submits a number for another client, which does not wait for the response. */
   submitUnawaited(id: NodeId): void {
     const operation = tallyOperation(this.nextValue++)
-    this.act(id, () => this.present(id).submit(operation, ignoreOutcome))
+    this.act(id, () => this.runningMember(id).submit(operation, ignoreOutcome))
   }
 
   /** Whether each voter runs, is intact, and knows exactly the current voters. */
   get isHealthy(): boolean {
     const expectedVoters = this.voters.toSorted().join()
     return this.voters.every((id) => {
-      const member = this.isUp(id) ? this.present(id) : undefined
+      const member = this.isUp(id) ? this.runningMember(id) : undefined
       if (member?.state.runsEngine !== true) return false
 
       const { repairing, membership } = member.status

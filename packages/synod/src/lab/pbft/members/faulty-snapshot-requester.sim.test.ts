@@ -4,8 +4,8 @@ import { defaultMemberOptions } from '../../../member/index.ts'
 import { startPbftCluster } from '../../../../test/fixtures/pbft/pbft-members.ts'
 
 // Goal: a Byzantine member cannot use up a peer's disk space or disk time by requesting its snapshots. Method: d sends
-// the requests to a. `putsAt(id, from, to)` writes these numbers, one log entry each. `present(id)` returns a running
-// member, and `act(id, call)` runs a call as one of its events.
+// the requests to a. `putsAt(id, from, to)` writes these numbers, one log entry each. `act(id, call)` runs a call as
+// one of a member's events.
 
 /** With these options, members take a snapshot every 20 entries, and keep none of the log before it. */
 const compactingOptions = {
@@ -19,7 +19,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   })
   cluster.putsAt('a', 1, 30)
   cluster.run(100)
-  const { status, snapshots } = cluster.present('a')
+  const { status, snapshots } = cluster.runningMember('a')
   const old = present(status.snapshot, 'a has a snapshot')
 
   // In each round, d asks for the old snapshot, 20 puts cause a new one, and 20 s pass. Once the snapshot has been
@@ -29,7 +29,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   const request = { type: 'fetch', index: old.index, term: 0, offset: offsetBeyondTheEnd } as const
   const kept: { file: boolean; log: boolean }[] = []
   for (const firstPut of [31, 51, 71, 91]) {
-    cluster.act('d', () => cluster.present('d').core.transmit('a', request))
+    cluster.act('d', () => cluster.runningMember('d').core.transmit('a', request))
     cluster.putsAt('a', firstPut, firstPut + 19)
     cluster.run(20_000)
     kept.push({ file: snapshots.store.has(old), log: status.compacted <= old.index })
@@ -44,7 +44,7 @@ test('a member reads one snapshot chunk at a time for a peer, however often the 
   const cluster = startPbftCluster({ options: compactingOptions })
   cluster.putsAt('a', 1, 30)
   cluster.run(100)
-  const { status, snapshots } = cluster.present('a')
+  const { status, snapshots } = cluster.runningMember('a')
   const reads = vi.spyOn(cluster.node('a').disk, 'read')
   const request = {
     type: 'fetch',

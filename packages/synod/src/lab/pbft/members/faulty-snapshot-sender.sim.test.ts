@@ -11,8 +11,8 @@ import { isSnapshotChunk, putsAppliedBy, startPbftCluster } from '../../../../te
 // requests the file in chunks, or ignores the offer. The peer responds in `snapshots.server.serve`. A sender is
 // replaced if it stalls for two seconds, or has not finished within its _turn_ of ten seconds.
 //
-// `present(id)` returns a running member. `putsAt(id, from, to)` submits a range of numbers at that member.
-// `run(ms, condition)` lets time pass, and returns whether the condition came true.
+// `putsAt(id, from, to)` submits a range of numbers at that member. `run(ms, condition)` lets time pass, and returns
+// whether the condition came true.
 
 /** With these options, members take a snapshot every 20 entries, and keep none of the log before it. */
 const compactingOptions = {
@@ -73,7 +73,7 @@ function clusterWithDBehind(): TallyCluster {
  * it has made d give up its fetch without beginning another.
  */
 function tryBFirstWhenIdle(cluster: TallyCluster): void {
-  const { fetcher } = cluster.present('d').snapshots
+  const { fetcher } = cluster.runningMember('d').snapshots
   const fetch = fetcher.fetch.bind(fetcher)
   const isIdle = (): boolean => !fetcher.isFetching
   fetcher.fetch = (from, offered) => {
@@ -84,7 +84,7 @@ function tryBFirstWhenIdle(cluster: TallyCluster): void {
 
 test('a faulty member that wins every snapshot fetch and sends one byte cannot keep a member from catching up', () => {
   const cluster = clusterWithDBehind()
-  const faulty = cluster.present('b')
+  const faulty = cluster.runningMember('b')
   faulty.snapshots.server.serve = (to, { index, term }) => {
     faulty.core.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
   }
@@ -100,7 +100,7 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
 
 /** Whoever offers d a snapshot, d tries to fetch it from b first. */
 function tryBFirst(cluster: TallyCluster): void {
-  const { fetcher } = cluster.present('d').snapshots
+  const { fetcher } = cluster.runningMember('d').snapshots
   const fetch = fetcher.fetch.bind(fetcher)
   fetcher.fetch = (from, snapshot) => {
     for (const sender of ['b', from]) fetch(sender, snapshot)
@@ -110,14 +110,14 @@ function tryBFirst(cluster: TallyCluster): void {
 test('a snapshot above the size limit is refused before any of it is stored, and another peer is asked', () => {
   // b claims a size of 1 TiB. Its chunks can be recognized by their length.
   const cluster = clusterWithDBehind()
-  const faulty = cluster.present('b')
+  const faulty = cluster.runningMember('b')
   const bytes = new Uint8Array(777)
   const serve = vi.spyOn(faulty.snapshots.server, 'serve').mockImplementation((to, { index, term, offset }) => {
     faulty.core.transmit(to, { type: 'chunk', index, term, offset, total: 2 ** 40, bytes })
   })
 
   cluster.start('d')
-  const { ports } = cluster.present('d')
+  const { ports } = cluster.runningMember('d')
   const write = vi.spyOn(ports.disk, 'write')
   tryBFirst(cluster)
 
@@ -133,7 +133,7 @@ test('a snapshot above the size limit is refused before any of it is stored, and
 test('a faulty member that aborts each fetch and offers again cannot keep a member from catching up', () => {
   const cluster = clusterWithDBehind()
   cluster.run(100)
-  const faulty = cluster.present('b')
+  const faulty = cluster.runningMember('b')
   const offered = present(faulty.status.snapshot, 'b has a snapshot')
   // b claims that every snapshot that is requested from it is gone.
   faulty.snapshots.server.serve = (to, { index, term }) => {
@@ -142,7 +142,7 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
 
   // d tries b first for every offer, and gets b's next offer as soon as b has aborted.
   cluster.start('d')
-  const { snapshots } = cluster.present('d')
+  const { snapshots } = cluster.runningMember('d')
   const originalFetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
   const handleGone = snapshots.fetcher.handleGone.bind(snapshots.fetcher)
   tryBFirst(cluster)
@@ -166,7 +166,7 @@ test('a snapshot is fetched even if every sender takes three seconds to send its
   // Each peer waits three seconds before it serves a request for a chunk, which at first counts as a stall. d succeeds
   // only because it gives later senders more time. `act` runs the delayed call inside the member.
   for (const id of ['a', 'b', 'c']) {
-    const { snapshots } = cluster.present(id)
+    const { snapshots } = cluster.runningMember(id)
     const serve = snapshots.server.serve.bind(snapshots.server)
     snapshots.server.serve = (...asked) => cluster.schedule.after(3000, () => cluster.act(id, () => serve(...asked)))
   }

@@ -6,8 +6,7 @@ import { clusterWithDDown } from '../../../../test/fixtures/pbft/snapshot-cluste
 // Goal: a joining member gets a snapshot from its peers, and becomes a voter only if it can verify their signatures.
 //
 // `clusterWithDDown` has the members a to d, of which d is down. They have decided three puts, and keep no log before a
-// snapshot. `present(id)` returns a running member. `run(ms, condition)` lets time pass, and returns whether the
-// condition came true.
+// snapshot. `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
 /** a, b and c consent to adding e as a voter, and e is started. */
 function addAndStartE(cluster: TallyCluster): void {
@@ -22,7 +21,7 @@ test('a joining member becomes a voter in an idle cluster, which decides nothing
 
   addAndStartE(cluster)
   // a's snapshot covers everything that is decided, so no later entry can help e.
-  const { snapshot, decided } = cluster.present('a').status
+  const { snapshot, decided } = cluster.runningMember('a').status
   expect(snapshot?.index).toBe(decided)
 
   expect(cluster.run(3000, () => isVoter(cluster, 'e'))).toBe(true)
@@ -32,18 +31,18 @@ test("a joining member that cannot verify its peers' signatures stays a learner"
   const cluster = clusterWithDDown()
   addAndStartE(cluster)
   // e takes every signature for invalid.
-  Object.assign(cluster.present('e').core.effects, { verify: () => false })
+  Object.assign(cluster.runningMember('e').core.effects, { verify: () => false })
 
   cluster.run(1000)
   // e has got the snapshot, but the primary still lists it as a learner.
-  expect(cluster.present('e').applied).toBeGreaterThan(0)
+  expect(cluster.runningMember('e').applied).toBeGreaterThan(0)
   expect(pbftStateOf(cluster, 'a').membership.learners).toEqual(['e'])
 })
 
 test('the primary also offers its snapshot to a joining member', () => {
   const cluster = clusterWithDDown()
   // Until e has applied something, it receives only from a, the primary. Returning false drops a frame.
-  cluster.onFrame = (from, to) => to !== 'e' || from === 'a' || cluster.present('e').applied > 0
+  cluster.onFrame = (from, to) => to !== 'e' || from === 'a' || cluster.runningMember('e').applied > 0
 
   addAndStartE(cluster)
   expect(cluster.run(3000, () => isVoter(cluster, 'e'))).toBe(true)

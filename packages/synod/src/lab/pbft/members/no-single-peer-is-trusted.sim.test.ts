@@ -3,9 +3,9 @@ import { present } from '../../../core/index.ts'
 import { numbersFromTo } from '../../../../test/fixtures/member/tally-cluster.ts'
 import { isSnapshotChunk, pbftStateOf, startPbftCluster } from '../../../../test/fixtures/pbft/pbft-members.ts'
 
-// Goal: a PBFT member believes a snapshot or a refusal only if f + 1 peers agree on it.
-// Method: four complete members, so f is 1. Their state machine is a list of numbers. `putsAt(id, from, to)` appends a
-// range at a member, and `read(id)` returns the list. `agree()` runs until all members have the same list.
+// Goal: a PBFT member believes a snapshot or a refusal only if f + 1 peers agree on it. Method: four complete members,
+// so f is 1. Their state machine is a list of numbers. `putsAt(id, from, to)` appends a range at a member, and
+// `read(id)` returns the list.
 //
 // To make a member Byzantine, the tests edit its PBFT state. There, `snapshot` describes the snapshot that it offers to
 // its peers, and `log` has the entries after the number `compacted`. A newer snapshot waits in `taken` until peers have
@@ -20,7 +20,7 @@ test('a member that was down for a long time gets a snapshot that its peers atte
   expect(cluster.member('b')?.status.compacted).toBeGreaterThan(10)
 
   cluster.start('d')
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   expect(cluster.read('d')).toEqual(numbersFromTo(1, 150))
   expect(cluster.logs.filter((line) => line.startsWith('d info installed a snapshot'))).not.toEqual([])
 })
@@ -86,7 +86,7 @@ test('it takes two of four peers to convince a member that it has lost its disk'
   expect(cluster.put('a', 1)).toBe(1)
   const refusal = { code: 'lost-disk', message: 'another disk' } as const
   // Tells a that this peer has refused its connection, because the peer knows a with another disk.
-  const refusedBy = (id: string): void => cluster.act('a', () => cluster.present('a').refused(id, refusal))
+  const refusedBy = (id: string): void => cluster.act('a', () => cluster.runningMember('a').refused(id, refusal))
 
   // One peer is not believed, however often it repeats its claim.
   for (let repeated = 0; repeated < 3; repeated++) refusedBy('b')

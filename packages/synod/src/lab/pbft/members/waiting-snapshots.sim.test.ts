@@ -14,12 +14,12 @@ import {
 // members take a snapshot every 20 entries, and `failNextSnapshots` makes a member's next ones fail with a full disk.
 //
 // `putsAt(id, from, to)` writes these numbers, one log entry each. The cluster begins with the numbers 1 to 3, so the
-// tests go on with 4. `present(id)` is the running member.
+// tests go on with 4.
 
 test('a snapshot file is kept until the member adopts a later one', () => {
   const cluster = clusterWithDDown()
   const hasFile = (index: number): boolean => {
-    const { snapshots, status } = cluster.present('a')
+    const { snapshots, status } = cluster.runningMember('a')
     return snapshots.store.has({ index, term: 0, membership: status.membership })
   }
 
@@ -43,7 +43,7 @@ test('only a few snapshots wait for attestations, and they are replaced if none 
   const cluster = clusterWithDDown()
   const fileIndexes = (): number[] =>
     cluster
-      .present('a')
+      .runningMember('a')
       .snapshots.store.files.between(0, Infinity)
       .map(({ index }) => index)
 
@@ -72,5 +72,5 @@ test('waiting snapshots are deleted if the disk has no space for the next one', 
   cluster.putsAt('a', 26, 65)
   cluster.run(100)
 
-  expect(cluster.present('a').snapshots.store.files.between(0, Infinity)).toEqual([{ index: 60, term: 0 }])
+  expect(cluster.runningMember('a').snapshots.store.files.between(0, Infinity)).toEqual([{ index: 60, term: 0 }])
 })

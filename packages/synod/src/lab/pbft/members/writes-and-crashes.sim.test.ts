@@ -4,10 +4,9 @@ import { tallyOperation } from '../../../testing/tally-machine.ts'
 import { numbersFromTo } from '../../../../test/fixtures/member/tally-cluster.ts'
 import { startPbftCluster } from '../../../../test/fixtures/pbft/pbft-members.ts'
 
-// Goal: with PBFT, members serve writes and reads, lose no acknowledged write, and apply none twice.
-// Method: four complete members on virtual machines, whose state machine is a list of numbers. `put(id, n)` appends one
-// at a member and returns its position, `putsAt(id, from, to)` appends a range, and `read(id)` returns the list.
-// `agree()` runs until all members have the same list, and returns whether they do.
+// Goal: with PBFT, members serve writes and reads, lose no acknowledged write, and apply none twice. Method: four
+// complete members on virtual machines, whose state machine is a list of numbers. `put(id, n)` appends one at a member
+// and returns its position, `putsAt(id, from, to)` appends a range, and `read(id)` returns the list.
 
 test('every member accepts writes and reads', () => {
   const cluster = startPbftCluster()
@@ -33,7 +32,7 @@ test("a primary's crash causes a view change, and loses no acknowledged write", 
 
   cluster.start(primary)
   expect(cluster.put(primary, 21)).toBe(21)
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
 })
 
 test('a simultaneous power failure of all members loses nothing', () => {
@@ -74,7 +73,7 @@ test('an unacknowledged write is decided at most once, even if its member consid
   // The primary crashes halfway through 30 writes, which are submitted without waiting for responses.
   const outcomes: unknown[] = []
   for (const value of numbersFromTo(1, 30)) {
-    cluster.present(backup).submit(tallyOperation(value), {
+    cluster.runningMember(backup).submit(tallyOperation(value), {
       applied: (position) => void outcomes.push(position),
       failed: (error) => void outcomes.push(error),
       readable: () => undefined,
@@ -86,6 +85,6 @@ test('an unacknowledged write is decided at most once, even if its member consid
   cluster.run(20_000, () => outcomes.length === 30)
   cluster.start(primary)
 
-  expect(cluster.agree()).toBe(true)
+  expect(cluster.runUntilAgreed()).toBe(true)
   expect(cluster.machines.get(backup)?.operations.toSorted((a, b) => a - b)).toEqual(numbersFromTo(1, 30))
 })
