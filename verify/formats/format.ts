@@ -52,7 +52,7 @@ export function valuesOf<T extends { readonly type: string }>(kinds: Kinds<T>): 
 export function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer()
   write(out)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 /** All pieces of a state machine's snapshot. */
@@ -83,7 +83,7 @@ export function codecSamples<T extends { readonly type: string }>(
       const out = new Writer()
       out.version = version
       write(value, out)
-      return Buffer.concat([written((all) => all.bytes(out.control.subarray(0, out.length))), ...out.payload])
+      return Buffer.concat([written((all) => all.bytes(out.written)), ...out.payload])
     },
     decode(bytes, version) {
       const control = new Reader(bytes).bytes()

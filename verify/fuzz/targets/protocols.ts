@@ -47,7 +47,7 @@ function survives(
     const out = new Writer()
     out.version = version
     write(value, out)
-    return join(out.control.subarray(0, out.length), ...out.payload)
+    return join(out.written, ...out.payload)
   }
 
   return accepts(() => checkRoundTrip(decode(input), (value) => decode(encode(value))), Malformed)

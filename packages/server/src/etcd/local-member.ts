@@ -107,8 +107,7 @@ export class LocalMember {
       return
     }
 
-    // The encoded operation is at the start of the writer's buffer, which is named `control`.
-    this.replica.submit(out.control.subarray(0, out.length), context)
+    this.replica.submit(out.written, context)
   }
 
   /**

@@ -64,7 +64,7 @@ export class StateWriter {
     out.u53(0)
     this.writeAbsentNumber()
 
-    out.u32(checksum(this.buffered()))
+    out.u32(checksum(this.out.written))
     this.send()
   }
 
@@ -119,21 +119,16 @@ export class StateWriter {
     // The last part ends with the checksum of the whole snapshot.
     const trailer = kind === kinds.end ? checksumBytes : 0
     out.view.setUint32(1, out.length - partHeadBytes + trailer, true)
-    if (trailer > 0) out.u32(this.checksum(this.buffered(), this.runningChecksum))
+    if (trailer > 0) out.u32(this.checksum(this.out.written, this.runningChecksum))
     this.send()
   }
 
   /** Passes the buffered bytes to the store, and empties the buffer. */
   private send(): void {
-    const bytes = this.buffered()
+    const bytes = this.out.written
     this.runningChecksum = this.checksum(bytes, this.runningChecksum)
     this.sink.write(bytes)
     this.out.reset()
-  }
-
-  /** The bytes that have not been sent yet. `Writer` calls its buffer `control`. */
-  private buffered(): Uint8Array {
-    return this.out.control.subarray(0, this.out.length)
   }
 
   /** Writes an optional number that is absent. */

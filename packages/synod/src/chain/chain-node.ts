@@ -128,8 +128,7 @@ function commandOf<Block extends ChainBlock, Derived>(
 
   const out = new Writer()
   for (const payment of payments) writePayment(payment, out)
-  // `control` is the writer's buffer, of which `length` bytes are used.
-  const bytes = out.control.slice(0, out.length)
+  const bytes = out.written.slice()
 
   // A block without a producer gets the empty string as its origin.
   return { origin: producer ?? '', sequence: height, checksum: crc32(bytes), bytes }

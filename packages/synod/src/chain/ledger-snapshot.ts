@@ -36,8 +36,7 @@ export function snapshotOf(state: LedgerState): SnapshotSource {
       }
       nextAccount += accountsPerChunk
 
-      // `control` is the writer's buffer, of which `length` bytes are used.
-      return out.control.slice(0, out.length)
+      return out.written.slice()
     },
     close: () => undefined,
   }

@@ -19,7 +19,7 @@ test('a payment is decoded as it was encoded, with no bytes left over', () => {
   const out = new Writer()
   writePayment(payment, out)
 
-  const input = new Reader(out.control.slice(0, out.length))
+  const input = new Reader(out.written.slice())
 
   expect(readPayment(input)).toEqual(payment)
   // This throws if bytes are left.

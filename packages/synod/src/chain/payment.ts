@@ -71,6 +71,5 @@ function statementOf(order: PaymentOrder): Uint8Array {
   const out = new Writer(128)
   out.text('synod payment')
   writeOrder(order, out)
-  // `control` is the writer's buffer.
-  return out.control.subarray(0, out.length)
+  return out.written
 }

@@ -99,8 +99,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
 export function paymentOperation(payment: Payment): Uint8Array {
   const out = new Writer(256)
   writePayment(payment, out)
-  // `control` is the writer's buffer, of which `length` bytes are used.
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 /**

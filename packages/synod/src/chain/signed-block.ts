@@ -60,8 +60,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
   const idOf = (content: SlotContent & Fields): BlockId => {
     const out = new Writer(1024)
     writeContent(content, out)
-    // `control` is the writer's buffer.
-    return sha256(out.control.subarray(0, out.length))
+    return sha256(out.written)
   }
 
   return {
@@ -103,5 +102,5 @@ function statementOf(chain: BlockId, slot: number, id: BlockId): Uint8Array {
   writeId(chain, out)
   out.u53(slot)
   writeId(id, out)
-  return out.control.subarray(0, out.length)
+  return out.written
 }

@@ -4,11 +4,6 @@ import { Writer } from './codec.ts'
 /** Small, so that the longer texts make the buffer grow. */
 const initialCapacity = 16
 
-/** The bytes that were written so far. `control` is the writer's buffer. */
-function writtenBy(writer: Writer): Uint8Array {
-  return writer.control.subarray(0, writer.length)
-}
-
 test('text of any length is written as UTF-8, also if only its end is not ASCII', () => {
   // The writer has a fast path for ASCII, which changes its method above 64 characters.
   for (const length of [0, 63, 64, 65, 300])
@@ -21,6 +16,6 @@ test('text of any length is written as UTF-8, also if only its end is not ASCII'
       const out = new Writer(initialCapacity)
       out.text(text)
 
-      expect(writtenBy(out)).toEqual(writtenBy(expected))
+      expect(out.written).toEqual(expected.written)
     }
 })

@@ -112,6 +112,11 @@ export class Writer {
     this.view = new DataView(this.control.buffer)
   }
 
+  /** @internal The bytes of `control` that are in use. This is a view, which is valid until the next `reset`. */
+  get written(): Uint8Array {
+    return this.control.subarray(0, this.length)
+  }
+
   /** Empties the buffers, and reserves `reserved` bytes at the start for the caller. */
   reset(reserved = 0): void {
     this.length = reserved

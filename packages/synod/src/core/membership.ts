@@ -60,8 +60,7 @@ function bytesOf(membership: Membership): Uint8Array {
     // 256 bytes is only the initial capacity.
     const writer = new Writer(256)
     encode(membership, writer)
-    // `control` is the byte buffer of a `Writer` or a `Reader`.
-    bytes = writer.control.slice(0, writer.length)
+    bytes = writer.written.slice()
     encodings.set(membership, bytes)
   }
   return bytes

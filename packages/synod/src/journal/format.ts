@@ -329,7 +329,7 @@ export function encodeRecord(
   view.setUint32(recordOffsets.epoch, header.epoch, true)
   view.setUint32(recordOffsets.version, body.version - baseVersion, true)
 
-  out.set(body.control.subarray(0, body.length), recordHeaderLength)
+  out.set(body.written, recordHeaderLength)
   let at = recordHeaderLength + body.length
   view.setUint32(recordOffsets.checksum, checksum(out.subarray(recordOffsets.control, at), seed), true)
 

@@ -535,7 +535,7 @@ export class Journal<Durable> {
     const last = this.segments.inUse.at(-1)
     // The first segment's checksums get a random 32-bit seed, and each later seed is derived from the one before.
     const seed = last === undefined ? Math.floor(this.options.random() * 0x1_0000_0000) : seedOf(id, last)
-    const checkpoint = out.control.slice(0, out.length)
+    const checkpoint = out.written.slice()
     return { version: formatVersion, id, start: this.position, index, seed, epoch: this.epoch, checkpoint }
   }
 

@@ -28,7 +28,7 @@ function snapshotOf(machine: ReplicatedStore): Uint8Array {
   const source = machine.snapshot()
   for (let piece = source.next(); piece !== undefined; piece = source.next()) out.raw(piece)
   source.close()
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 function restore(snapshot: Uint8Array): ReplicatedStore {

@@ -56,7 +56,7 @@ class StoreCluster {
   submitAtLeader(name: string, operation: Operation): void {
     const out = new Writer()
     encodeOperation(out, operation)
-    this.world.member(this.leader)?.submit(out.control.slice(0, out.length), this.context(name, this.leader))
+    this.world.member(this.leader)?.submit(out.written.slice(), this.context(name, this.leader))
   }
 
   countKeys(name: string, id: NodeId): void {

@@ -11,15 +11,15 @@ import { mayLackUsersChange } from './restored-permissions.ts'
 
 const put = putOf(Buffer.from('k'), Buffer.from('v'))
 
-/** A log command with these operations. A writer's `control` is its buffer. */
+/** A log command with these operations. */
 function commandOf(...operations: Operation[]): Command {
   const command = new Writer()
   for (const operation of operations) {
     const out = new Writer()
     encodeOperation(out, operation)
-    appendOperation(command, out.control.subarray(0, out.length))
+    appendOperation(command, out.written)
   }
-  return { origin: 'a', sequence: 1, checksum: 0, bytes: command.control.subarray(0, command.length) }
+  return { origin: 'a', sequence: 1, checksum: 0, bytes: command.written }
 }
 
 describe('the restored permissions', () => {

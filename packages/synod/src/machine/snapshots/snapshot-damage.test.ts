@@ -36,12 +36,12 @@ const head = {
 
 /** Installs a snapshot with this head, and with the state 7. */
 function install(log: { readonly machine: { install(): SnapshotSink } }, givenHead: unknown): void {
-  // A snapshot is a series of texts: the head, the state, and an empty one at the end. `control` is the writer's buffer.
+  // A snapshot is a series of texts: the head, the state, and an empty one at the end.
   const out = new Writer()
   for (const text of [JSON.stringify(givenHead), '7', '']) out.text(text)
 
   const sink = log.machine.install()
-  sink.write(out.control.subarray(0, out.length))
+  sink.write(out.written)
   sink.finish()
 }
 

@@ -37,8 +37,7 @@ const changeMessage: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
 function encode(value: PeerMessage<string>): Uint8Array {
   const out = new Writer()
   writePeerMessage(value, codec, out)
-  // `control` is the writer's buffer.
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 test('membership change messages survive a round trip', () => {

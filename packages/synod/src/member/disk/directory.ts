@@ -253,8 +253,7 @@ export class Directory {
 
   /** Returns the contents of a file: the header, followed by the fields. */
   private encode({ magic, version }: MetadataFile, fields: Writer): Uint8Array {
-    // `control` is the buffer into which a `Writer` puts ordinary fields.
-    const body = fields.control.subarray(0, fields.length)
+    const body = fields.written
     const bytes = new Uint8Array(headerBytes + body.length)
     const view = new DataView(bytes.buffer)
     const littleEndian = true

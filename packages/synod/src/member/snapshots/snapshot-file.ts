@@ -53,8 +53,8 @@ export class SnapshotWriter {
   /** The checksum of everything so far, which the next piece continues. */
   private crc = 0
   /**
-   * Encodes the next part of the file into its buffer, which is named `control`. It is reused for all pieces, because a
-   * new buffer for each would trigger frequent full garbage collections.
+   * Encodes the next part of the file. Its buffer is reused for all pieces, because a new buffer for each would trigger
+   * frequent full garbage collections.
    */
   private readonly out = new Writer()
 

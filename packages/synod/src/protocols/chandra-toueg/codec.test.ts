@@ -47,7 +47,7 @@ function roundTrip<T>(write: (out: Writer) => void, read: (input: Reader) => T):
     at += bytes.length
   }
 
-  const input = new Reader(out.control.slice(0, out.length), payload)
+  const input = new Reader(out.written.slice(), payload)
   const found = read(input)
   input.done()
   return found

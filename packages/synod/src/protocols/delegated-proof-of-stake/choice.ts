@@ -32,8 +32,7 @@ function statementOf(chain: BlockId, { producers, sequence }: Omit<Choice, 'sign
   writeId(chain, out)
   out.nodes(producers)
   out.u53(sequence)
-  // `control` is the writer's buffer, of which `length` bytes are used.
-  return out.control.subarray(0, out.length)
+  return out.written
 }
 
 /**

@@ -20,7 +20,7 @@ const message: fc.Arbitrary<DetectorMessage> = fc.oneof(
 function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer()
   write(out)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 test('messages and records survive a round trip', () => {

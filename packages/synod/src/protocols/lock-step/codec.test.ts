@@ -16,7 +16,7 @@ const oral = { path: ['a', 'b'], order: 'attack' }
 function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer()
   write(out)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 /** Defines the tests for one algorithm's codec. `message` is a sample of that algorithm's messages. */

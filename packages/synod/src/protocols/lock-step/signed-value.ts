@@ -47,6 +47,5 @@ export function isSound(
 function statementOf({ protocol, instance, sender }: Scope, value: Value): Uint8Array {
   const out = new Writer(64)
   for (const text of [protocol, instance, sender, value]) out.text(text)
-  // `control` is the writer's buffer.
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }

@@ -90,10 +90,10 @@ const durable: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: type('repaired'), ...hardState, digest: fc.nat() }),
 )
 
-/** Reads what was written. A `Writer` keeps the encoded fields in `control`, and the commands' bytes in `payload`. */
+/** Reads what was written. */
 function readerOf(out: Writer): Reader {
   const payload = new Uint8Array(out.payload.flatMap((bytes) => [...bytes]))
-  return new Reader(out.control.slice(0, out.length), payload)
+  return new Reader(out.written.slice(), payload)
 }
 
 describe('the codec', () => {

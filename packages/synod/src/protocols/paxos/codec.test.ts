@@ -23,10 +23,10 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constantFrom('accepted' as const, 'chosen' as const), ballot, value }),
 )
 
-/** Reads what was written. A `Writer` keeps the encoded fields in `control`, and the commands' bytes in `payload`. */
+/** Reads what was written. */
 function readerOf(out: Writer): Reader {
   const payload = new Uint8Array(out.payload.flatMap((bytes) => [...bytes]))
-  return new Reader(out.control.slice(0, out.length), payload, crc32)
+  return new Reader(out.written.slice(), payload, crc32)
 }
 
 test('messages and records survive a round trip', () => {

@@ -15,7 +15,7 @@ type Bytes = readonly [control: Uint8Array, payload: Uint8Array]
 function bytesOf(write: (out: Writer) => void): Bytes {
   const out = new Writer()
   write(out)
-  return [out.control.slice(0, out.length), new Uint8Array(Buffer.concat(out.payload))]
+  return [out.written.slice(), new Uint8Array(Buffer.concat(out.payload))]
 }
 
 function messageBytes(sent: Message): Bytes {

@@ -40,11 +40,6 @@ const kindBytes = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, 
 const scratch = new Writer()
 const finishedStatements = new Slab()
 
-/** Returns the writer's content without a copy. `control` is the writer's buffer. */
-function bytesOf(out: Writer): Uint8Array {
-  return out.control.subarray(0, out.length)
-}
-
 /** Empties the shared `scratch` writer and returns it. Whatever it held before is no longer valid. */
 function emptyWriter(): Writer {
   scratch.reset()
@@ -72,7 +67,7 @@ export function digestOf(env: Digests, { origin, sequence, bytes }: Command, con
   out.text(origin)
   out.u53(sequence)
   out.text(env.digest(bytes))
-  return env.digest(bytesOf(out))
+  return env.digest(out.written)
 }
 
 export function requestStatement(instance: string, digest: Digest): Uint8Array {
@@ -121,7 +116,7 @@ function keyOf({ env, options }: Signing, { view, sequence, digest }: Proposal):
   out.u53(view)
   out.u53(sequence)
   out.text(digest)
-  return digestBytes(env, bytesOf(out))
+  return digestBytes(env, out.written)
 }
 
 /** Hashes the bytes, and returns the digest as bytes instead of hexadecimal digits. */
@@ -268,7 +263,7 @@ export function stateDigest(
     out.text(origin)
     out.u53(lastExecuted[origin] ?? 0)
   }
-  return env.digest(bytesOf(out))
+  return env.digest(out.written)
 }
 
 /** Extends the history digest by one request. Equal digests imply the same requests in the same order. */
@@ -276,5 +271,5 @@ export function extendedHistory(env: Digests, history: Digest, digest: Digest): 
   const out = emptyWriter()
   out.text(history)
   out.text(digest)
-  return env.digest(bytesOf(out))
+  return env.digest(out.written)
 }

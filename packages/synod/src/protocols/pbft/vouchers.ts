@@ -26,8 +26,7 @@ export function digestOfSnapshot({ env }: Verifying, snapshot: Snapshot): Digest
   // All releases must compute the same digest, so the format version is fixed.
   out.version = 3
   writeSnapshot({ ...snapshot, vouchers: [] }, out)
-  // `control` is the writer's buffer.
-  return env.digest(out.control.slice(0, out.length))
+  return env.digest(out.written.slice())
 }
 
 /** Returns the vouchers that have a valid signature from one of `signers`, at most one per signer. */

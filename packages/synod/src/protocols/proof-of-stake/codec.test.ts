@@ -49,9 +49,9 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('trusted' as const), checkpoint }),
 )
 
-/** Returns a reader of the bytes that were written. `control` is the writer's buffer. */
+/** Returns a reader of the bytes that were written. */
 function readerOf(out: Writer): Reader {
-  return new Reader(out.control.slice(0, out.length))
+  return new Reader(out.written.slice())
 }
 
 test('messages and records survive a round trip', () => {

@@ -43,8 +43,7 @@ function statementOf(chain: BlockId, { source, target, head }: Omit<Vote, 'signa
   writeCheckpoint(source, out)
   writeCheckpoint(target, out)
   writeId(head, out)
-  // `control` is the writer's buffer.
-  return out.control.subarray(0, out.length)
+  return out.written
 }
 
 /**

@@ -52,7 +52,7 @@ export function headerOf(content: BlockContent): Uint8Array {
   out.u32(content.time)
   out.u32(content.bits)
   out.u32(0)
-  // `control` is the writer's buffer, which the header fills exactly.
+  // The header fills the buffer exactly.
   return out.control
 }
 
@@ -64,7 +64,7 @@ function rootOf({ producer, payments }: BlockContent): Digest {
   const leaves = payments.map((payment) => {
     const out = new Writer(256)
     writePayment(payment, out)
-    return out.control.subarray(0, out.length)
+    return out.written
   })
   return merkleRoot([encodeUtf8(producer), ...leaves])
 }

@@ -41,7 +41,7 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
 )
 
 function readerOf(out: Writer): Reader {
-  return new Reader(out.control.slice(0, out.length))
+  return new Reader(out.written.slice())
 }
 
 test('messages and records survive a round trip', () => {

@@ -26,7 +26,7 @@ function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: 
     payload.set(part, at)
     at += part.length
   }
-  return { control: out.control.slice(0, out.length), payload }
+  return { control: out.written.slice(), payload }
 }
 
 describe('decoding returns what was encoded', () => {
@@ -60,7 +60,7 @@ describe('a membership that was read before', () => {
   const encodeMembership = (membership: Membership): Uint8Array => {
     const out = new Writer()
     writeMembership(membership, out)
-    return out.control.slice(0, out.length)
+    return out.written.slice()
   }
   const bytes = encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'here' }))
 

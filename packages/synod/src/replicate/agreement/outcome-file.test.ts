@@ -13,8 +13,7 @@ function diskWithRecord(text: string): Pick<Ports['disk'], 'size' | 'read'> {
   out.u32(version)
   out.u32(crc32(encodeUtf8(text)))
   out.text(text)
-  // `control` is the writer's buffer, of which `length` bytes are in use.
-  const fileBytes = out.control.slice(0, out.length)
+  const fileBytes = out.written.slice()
 
   return {
     size: (_, done) => done(fileBytes.length),

@@ -45,7 +45,7 @@ export class OutcomeFile {
   private diskId: string | undefined
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
-  /** Encodes the records of one write into its buffer, `out.control`. */
+  /** Encodes the records of one write. */
   private readonly out = new Writer(256)
   private readonly sync: BackgroundSync
 
@@ -230,7 +230,7 @@ export class OutcomeFile {
     this.appendPoint = { offset: offset + out.length, checksum }
     add({ through, overruled, overruledAt })
 
-    const error = this.ports.disk.write(fileName, offset, out.control.subarray(0, out.length))
+    const error = this.ports.disk.write(fileName, offset, out.written)
     if (error !== undefined) return this.failed(error)
     this.isWritten = true
     this.sync.noteWrite()

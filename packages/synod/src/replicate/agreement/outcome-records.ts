@@ -49,7 +49,7 @@ export function writeRecord(
   previousChecksum: number,
   ports: Pick<Ports, 'checksum'>,
 ): number {
-  // The checksum is written as 0 first, and filled in once the text is in the writer's buffer, `out.control`.
+  // The checksum is written as 0 first, and filled in once the text has been written.
   const start = out.length
   out.u32(0)
   out.text(JSON.stringify(record))

@@ -18,12 +18,12 @@ export class OperationEncoder {
     out.reset()
     writeOperation(operation, rules, out)
 
-    // `out.control` is the writer's buffer. Creating a view of it costs about as much as writing a small command, so
-    // the last view is reused if it still fits. That is common, since commands often have the same length.
+    // Creating a view of the buffer costs about as much as writing a small command, so the last view is reused if it
+    // still fits. That is common, since commands often have the same length.
     const isSameView = this.lastView.length === out.length && this.lastViewBuffer === out.control
     if (!isSameView) {
       this.lastViewBuffer = out.control
-      this.lastView = out.control.subarray(0, out.length)
+      this.lastView = out.written
     }
     return this.lastView
   }

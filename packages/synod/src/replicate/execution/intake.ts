@@ -142,7 +142,6 @@ export class Intake implements CallOwner {
     const { out } = this
     out.reset()
     writeRefusal(out, refusal)
-    // The encoded message is the start of the writer's buffer, which is called `control`.
-    member.sendToPeer(origin, out.control.subarray(0, out.length))
+    member.sendToPeer(origin, out.written)
   }
 }

@@ -148,8 +148,7 @@ export class Outbox {
         next++
       }
 
-      // The encoded message is the start of the writer's buffer, which is called `control`.
-      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
+      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.written)
       for (const call of included) {
         if (isSent) this.noteAttempt(call, attempt, term, now)
         else call.resendAt = now + retryMs

@@ -132,7 +132,7 @@ export class Pauses {
     const { member, out } = this
     out.reset()
     writePause(out, pause)
-    member.sendToPeers(out.control.subarray(0, out.length))
+    member.sendToPeers(out.written)
   }
 
   // On a follower
@@ -150,6 +150,6 @@ export class Pauses {
 
     out.reset()
     writePauseAccepted(out, { term, id })
-    member.sendToPeer(from, out.control.subarray(0, out.length))
+    member.sendToPeer(from, out.written)
   }
 }

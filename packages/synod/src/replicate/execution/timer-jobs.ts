@@ -131,7 +131,7 @@ export class TimerJobs {
 
     const out = new Writer(64)
     writeOverrun(out, overrun)
-    member.enter(() => member.sendToPeers(out.control.subarray(0, out.length)))
+    member.enter(() => member.sendToPeers(out.written))
   }
 
   /**

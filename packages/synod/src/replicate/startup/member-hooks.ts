@@ -61,8 +61,7 @@ export function hooksOf(
 
     out.reset()
     writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
-    // `control` is the writer's buffer.
-    return { operation: out.control.subarray(0, out.length), context: inputsContext }
+    return { operation: out.written, context: inputsContext }
   }
 
   return {

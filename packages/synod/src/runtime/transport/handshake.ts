@@ -122,9 +122,8 @@ function encodeMessage(magic: string, numbers: readonly number[], body: Writer):
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
   for (const number of numbers) out.u32(number)
-  // `control` is the buffer into which a `Writer` writes.
-  out.bytes(body.control.subarray(0, body.length))
-  return out.control.slice(0, out.length)
+  out.bytes(body.written)
+  return out.written.slice()
 }
 
 /** Shortens a text that exceeds `textMax` bytes in UTF-8, and ends it with "...". */

@@ -38,7 +38,7 @@ const answerHeadLength = 12
 /** The greatest length of an answer's body. It is more than a membership of thousands needs. */
 const bodyLengthMax = 4 * 1024 * 1024
 
-/** Starts a message with its magic and some u32 numbers. The bytes are in the writer's buffer, named `control`. */
+/** Starts a message with its magic and some u32 numbers. */
 function writeHead(magic: string, ...numbers: readonly number[]): Writer {
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
@@ -69,8 +69,8 @@ export function encodeIntroduction(introduction: Introduction | undefined): Uint
 
   const out = writeHead(answerMagic, introduction === undefined ? stillStarting : version)
   // `bytes` writes the body's length, and then the body.
-  out.bytes(body.control.subarray(0, body.length))
-  return out.control.slice(0, out.length)
+  out.bytes(body.written)
+  return out.written.slice()
 }
 
 /**

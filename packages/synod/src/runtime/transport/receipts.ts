@@ -35,7 +35,7 @@ export class ReceiptSender {
 
     const receipt = new Writer(receiptLength)
     receipt.u53(this.received)
-    // `control` is the writer's buffer, which holds exactly the receipt.
+    // The receipt fills the buffer exactly.
     this.socket.write(receipt.control)
     this.reported = this.received
     this.hasSentSinceTick = true

@@ -55,8 +55,7 @@ export class DurableState<P extends Protocol<unknown, Message, Durable>, Message
   private copy(record: Durable): Durable {
     const out = new Writer()
     this.codec.record(record, out)
-    // The codec's output has two parts: `control` holds the encoded fields, and `payload` any large byte arrays.
-    const control = out.control.slice(0, out.length)
+    const control = out.written.slice()
     const payload = this.copies.joined(out.payload)
     return this.codec.readRecord(new Reader(control, payload))
   }

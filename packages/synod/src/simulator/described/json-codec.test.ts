@@ -7,11 +7,11 @@ import { jsonCodec, jsonCommand, jsonOf } from '../index.ts'
 
 const codec = jsonCodec<unknown, unknown>()
 
-/** Encodes a message. The writer's `control` is its buffer, of which `length` bytes are in use. */
+/** Encodes a message. */
 function bytesOf(value: unknown): Uint8Array {
   const out = new Writer()
   codec.message(value, out)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 function roundTrip(value: unknown): unknown {

@@ -79,8 +79,7 @@ export class StateHash {
 
   /** Adds the buffered bytes to the checksum, and empties the buffer. */
   private flush(): void {
-    // `control` is the writer's byte buffer.
-    this.sum = this.checksum(this.buffer.control.subarray(0, this.buffer.length), this.sum)
+    this.sum = this.checksum(this.buffer.written, this.sum)
     this.buffer.reset()
   }
 }

@@ -11,7 +11,7 @@ import { decodeOperation, encodeOperation, operationFormat, Operations, putOf, t
 function encoded(operation: Operation): Uint8Array {
   const out = new Writer()
   encodeOperation(out, operation)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 /** Decodes exactly one operation. Throws `Malformed` if it is invalid, or if bytes are left over. */
@@ -124,7 +124,7 @@ test('a malformed operation does not hide its neighbors, but an invalid length h
   command.u32(invalidLength)
   command.bytes(nothing)
 
-  const operations = new Operations(command.control.slice(0, command.length))
+  const operations = new Operations(command.written.slice())
   const taken: string[] = []
   while (!operations.done) {
     const operation = operations.take()

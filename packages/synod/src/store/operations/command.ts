@@ -46,7 +46,7 @@ export class Operations {
   rest(): Operations {
     // If the whole batch has been taken, the rest begins after it.
     const start = this.batchOffsets[this.taken] ?? this.nextOffset
-    // `control` is the reader's byte buffer, which holds the whole command.
+    // The reader's buffer holds the whole command.
     return new Operations(this.reader.control.slice(start, this.commandLength), this.prefetch)
   }
 

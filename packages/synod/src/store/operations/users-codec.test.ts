@@ -32,7 +32,7 @@ test('every auth operation round-trips through the codec', () => {
   for (const operation of [...changes.map(change), caller, session]) {
     out.reset()
     encodeOperation(out, operation)
-    expect(decodeOperation(new Reader(out.control.slice(0, out.length)))).toEqual(operation)
+    expect(decodeOperation(new Reader(out.written.slice()))).toEqual(operation)
   }
 })
 
@@ -43,5 +43,5 @@ test('a caller operation that is nested in another one is malformed', () => {
   // @ts-expect-error The type forbids this, but a faulty member could encode it.
   encodeOperation(out, { ...caller, operation: caller })
 
-  expect(() => decodeOperation(new Reader(out.control.slice(0, out.length)))).toThrow(Malformed)
+  expect(() => decodeOperation(new Reader(out.written.slice()))).toThrow(Malformed)
 })

@@ -35,7 +35,7 @@ test('a snapshot takes no more memory than a few pieces, however large the store
   for (let i = 0; i < 10_000; i++) store.apply(put(`key${i}`, new Uint8Array(300)))
 
   const source = new StoreSnapshot(store)
-  // The private writer in which the snapshot builds its pieces. `control` is its buffer.
+  // The private writer in which the snapshot builds its pieces.
   const writer = Reflect.get(source, 'out') as Writer
   let totalBytes = 0
   for (let piece = source.next(); piece !== undefined; piece = source.next()) totalBytes += piece.length

@@ -241,7 +241,6 @@ export class StoreSink implements SnapshotSink {
     store.leases.time = hasCheckpoints ? input.u53() : 0
     store.leases.checkpointTerm = hasCheckpoints ? readMaybe(input) : undefined
 
-    // `control` is the reader's byte buffer.
     const headChecksum = this.checksum(input.control.subarray(from, input.at))
     if (headChecksum !== input.u32()) refuse('checksum mismatch in the header')
 

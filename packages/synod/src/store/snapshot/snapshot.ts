@@ -92,8 +92,8 @@ export class StoreSnapshot implements SnapshotSource {
   /** How many parts of each kind have been written, for the end part. */
   private readonly counts = { alarms: 0, leases: 0, revisions: 0 }
   /**
-   * A buffer for the encoded parts, whose bytes are in `out.control`. It starts small, because many stores are tiny,
-   * and grows to a little more than one piece.
+   * A buffer for the encoded parts. It starts small, because many stores are tiny, and grows to a little more than one
+   * piece.
    *
    * Parts are encoded whole, so they overshoot the size of a piece. If `fill` has encoded 260 KiB, `next` returns
    * the first 256. The following `fill` moves the other 4 KiB to the front, and appends further parts to them.
@@ -305,7 +305,7 @@ export function wholeBytes({ log }: Store): number {
 function bodyOfUsers({ users }: Store): Uint8Array {
   const out = new Writer()
   writeUsers(out, users)
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }
 
 function writeMaybe(out: Writer, value: number | undefined): void {
@@ -347,8 +347,8 @@ function encodeHeader(store: Store): Uint8Array {
     writeMaybe(out, store.leases.checkpointTerm)
   }
 
-  out.u32(store.checksum(out.control.subarray(0, out.length)))
-  return out.control.slice(0, out.length)
+  out.u32(store.checksum(out.written))
+  return out.written.slice()
 }
 
 /** Throws `Malformed` with the reason why a snapshot cannot be read. For use by the code that reads snapshots. */

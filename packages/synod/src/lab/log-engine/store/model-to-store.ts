@@ -26,8 +26,7 @@ const out = new Writer()
 export function encodeWrite(operation: StoreOperation, lease: bigint): Uint8Array {
   out.reset()
   encodeOperation(out, operationOf(operation, lease))
-  // The writer's `control` buffer holds the encoded bytes.
-  return out.control.subarray(0, out.length)
+  return out.written
 }
 
 /** Translates a write of the model into the store's operation. */

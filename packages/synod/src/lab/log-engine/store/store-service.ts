@@ -93,6 +93,5 @@ function deletionOfMissingKey(keyBytes: number): Uint8Array {
   const out = new Writer()
   const key = new Uint8Array(keyBytes).fill(0xff)
   encodeOperation(out, { type: 'deleteRange', key, rangeEnd: new Uint8Array(0), prevKv: false })
-  // The writer's `control` buffer holds the encoded bytes.
-  return out.control.slice(0, out.length)
+  return out.written.slice()
 }

@@ -138,8 +138,7 @@ function asLessorMember(incarnation: LeasingMember, machine: ReplicatedStore): L
     submit: (operation, context) => {
       const out = new Writer()
       encodeOperation(out, operation)
-      // The writer's `control` buffer holds the encoded bytes.
-      incarnation.submit(out.control.subarray(0, out.length), context)
+      incarnation.submit(out.written, context)
     },
   }
 }
