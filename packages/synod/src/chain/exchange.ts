@@ -7,8 +7,7 @@ import { isSound, type Payment } from './payment.ts'
 import { respond } from './response.ts'
 
 // The gossip that all blockchains share. A node follows one branch of its block tree, whose last block is its "head".
-// It passes on each new head and each new payment, and downloads the blocks that it lacks. Messages to peers use
-// `env.sendAhead`, which does not wait for the disk.
+// It passes on each new head and each new payment, and downloads the blocks that it lacks.
 
 /** The callbacks that a protocol provides for block exchange. */
 export interface Exchanges<Block extends ChainBlock, Derived> extends ChainNode<Block, Derived> {

@@ -10,8 +10,7 @@ import type { StoreState } from './models/store-run.ts'
 // Compares Synod's linearizability checkers with a brute-force search, on small random histories of a model of etcd's
 // store. Each write creates a new revision. A read may ask for an earlier one, unless `compact` has discarded it.
 //
-// A workload says how to draw an operation, its correct result, and a result that may be wrong. `choose(random, n)`
-// returns an integer from 0 to n - 1.
+// A workload says how to draw an operation, its correct result, and a result that may be wrong.
 
 /** A revision that these short histories practically never reach, so that reading it fails. */
 const futureRevision = 9

@@ -16,7 +16,7 @@ import type {
 // random histories of the simple models. `SEEDS=50000 npx vitest run brute-force` runs more histories.
 //
 // Each test describes its workload: how to draw an operation, its correct result, and a result that may be wrong. An
-// operation that has nothing to return has the result null. `choose(random, n)` returns an integer from 0 to n - 1.
+// operation that has nothing to return has the result null.
 
 /** Returns `model.answer`, the model's own function for computing the correct result. Not every model has one. */
 function answerOf<Operation, Result, State>(

@@ -9,8 +9,8 @@ import type { Database, Statement } from './database.ts'
 import { drizzle } from './orm/drizzle.ts'
 import { execute, kysely } from './orm/kysely.ts'
 
-// With `execution: 'leader'`, the leader records a command's writes and undoes them, which is called a _speculation_.
-// Goal: a recording holds all that a replay needs, and no more, and the speculation leaves no trace.
+// Goal: with `execution: 'leader'`, a recording holds all that a replay needs, and no more, and the speculation leaves
+// no trace.
 //
 // `replicate(schema, command)` records a command on a leader, replays it there and on a follower, and fails if any row
 // differs. It returns the command's result as `outcome`, the recording as `writes`, and the follower's column `t.v` as

@@ -8,8 +8,7 @@ import { openStore, rankedQuery } from '../../test/fixtures/sqlite/tricky-schema
 import { present } from '../core/index.ts'
 import { Connection } from './connection.ts'
 
-// With `execution: 'leader'`, the leader runs commands in a _speculation_: it records their statements, and then undoes
-// them. Every member later replays each recorded _run_, and `replay` fails unless that gives the same rows.
+// Tests the speculations of `execution: 'leader'`. `replay` fails unless a run gives the same rows as on the leader.
 //
 // Goal: a speculation copes with the loss of SQLite's transaction, and leaves none open. `run` applies SQL as an
 // ordinary command, `save` commits to the file, and `contentsOf` returns all rows.

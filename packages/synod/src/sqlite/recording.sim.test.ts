@@ -5,9 +5,8 @@ import { openStore, rankedQuery } from '../../test/fixtures/sqlite/tricky-schema
 import { choose, seeded, type RandomState } from '../core/index.ts'
 import type { Database, SqlValue } from './database.ts'
 
-// With `execution: 'leader'`, the leader runs commands in a _speculation_: it records their statements, and then undoes
-// them. Once such a _run_ of a command is committed in the log, every member replays it. Until then it is in flight,
-// and later speculations build on it. `save` commits the replayed commands to a member's file.
+// Tests the recording of `execution: 'leader'`. A run is in flight until the log commits it, and later speculations
+// build on it. `save` commits the replayed commands to a member's file.
 //
 // Goal: members that replay a run get the rows that it saw on the leader, whatever the command does and whenever they
 // save. Method: random commands on a leader with a real file and with runs in flight, and on a follower that saves at
@@ -51,7 +50,6 @@ const methods = ['run', 'get', 'all'] as const
  */
 const actions = ['draw', 'nest', 'bigints', 'numbers', 'bigints', 'numbers', 'bigints', 'numbers'] as const
 
-/** `choose(dice, n)` returns a random integer from 0 to n - 1. So `choose(dice, 4) === 0` is true one time in four. */
 function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
   return items[choose(dice, items.length)] as Item
 }

@@ -2,8 +2,7 @@ import { expect, test } from 'vitest'
 import { contentsOf, openWith } from '../../test/fixtures/sqlite-runs.ts'
 import { keyedTable, keylessTable, replicate } from '../../test/fixtures/sqlite/recorded-command.ts'
 
-// With `execution: 'leader'`, only the leader runs a command. It records the command's writes and undoes them. Then
-// every member, including the leader, replays the recording.
+// The recording and replay of a command's writes, for `execution: 'leader'`.
 //
 // Goal: a replay gives the rows that the command saw, with any schema. `replicate(schema, command)` records and replays
 // a command, and fails if any row or checksum differs. Its result `seen` is the contents of the leader's database.

@@ -1,6 +1,6 @@
 /**
- * With `execution: 'leader'`, only the leader runs a command's JavaScript. It _records_ the SQL statements with which
- * the command writes, and every member then _replays_ those statements.
+ * With `execution: 'leader'`, the leader _records_ the SQL statements with which a command writes, and every member
+ * then _replays_ those statements.
  *
  * Recording the changed rows instead, as SQLite's changesets do, would not work. Changesets miss rowids, tables without
  * a primary key, sequences and full-text indexes, and applying them would fire triggers a second time.

@@ -2,8 +2,7 @@ import { choose } from 'synod/internal/core'
 import type { Process } from '../os/process.ts'
 
 // Deterministic replacements for the random functions of `node:crypto`. `xIn(process, …)` is what `x(…)` does in that
-// simulated process. All of them draw from `process.random`, its seeded generator: `choose(generator, n)` returns an
-// integer from 0 to n - 1.
+// simulated process. All of them draw from `process.random`, its seeded generator.
 
 /** `crypto.getRandomValues`. */
 export function fillIn<View extends ArrayBufferView>(process: Process, view: View): View {

@@ -247,7 +247,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     return {
       self: id,
       send,
-      // Elsewhere, only `sendAhead` does not wait for the disk. Here records are durable at once, so the two are equal.
+      // Records are durable at once here, so `send` and `sendAhead` are equal.
       sendAhead: send,
       persist: (record) => void machine.disk.push(copy(record)),
       setTimer: (timer, min, max) => machine.setTimer(timer, Math.ceil(min + random(this.generator) * (max - min))),

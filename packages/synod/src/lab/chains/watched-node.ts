@@ -48,8 +48,8 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
     if (violation !== undefined) run.violation(check, `${env.self} ${violation}`)
   }
 
-  // Intercept the outputs. Requests for blocks leave through `sendAhead`, which sends without waiting for the disk.
-  // These functions can refer to `node` because they are called only once it exists.
+  // Intercept the outputs. Requests for blocks leave through `sendAhead`. These functions can refer to `node` because
+  // they are called only once it exists.
   const outputs: Pick<typeof env, 'sendAhead' | 'adopt'> = {
     sendAhead: (to, message, isDeferrable) => {
       if (isAsk(message)) report(noRequestLoop, requests.requested(to, message))

@@ -103,8 +103,8 @@ export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean 
 
     for (const to of nodes) {
       if (to === current) continue
-      // `choose(stream, n)` draws an integer below n. Half of the deliveries are immediate, and the rest take 0 to 5
-      // turns, so that a producer often builds on a chain that lacks the newest blocks.
+      // Half of the deliveries are immediate, and the rest take 0 to 5 turns, so that a producer often builds on a
+      // chain that lacks the newest blocks.
       const delay = choose(stream, 2) === 0 ? 0 : choose(stream, 6)
       inFlight.push({ block, to, at: turn + delay })
     }

@@ -9,8 +9,8 @@ import {
 // Two ways in which the model checker leaves out messages of Multi-Paxos, to save states. A _canvass_ is a server's
 // request for support before it starts a ballot, like Raft's Pre-Vote.
 //
-// Both give the protocol an environment that inherits from the real one, and overrides one way of sending: `send`,
-// which waits for the disk, or `sendAhead`, which does not.
+// Both give the protocol an environment that inherits from the real one, and overrides one way of sending: `send` or
+// `sendAhead`.
 
 /** Returns an environment that drops heartbeats, which are accept messages without proposals. */
 export function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {

@@ -71,7 +71,7 @@ class Forgetful extends Paxos {
   }
 }
 
-/** A buggy variant that sends the matching messages with `sendAhead`, which does not wait for the disk. */
+/** A buggy variant that sends the matching messages without waiting for the disk. */
 function sendingBeforeSync(matches: (message: Message) => boolean): Partial<Model> {
   return {
     make: (env) => {

@@ -121,7 +121,7 @@ function optionsOf(settings: Json): PaxosOptions {
  * - In half of them, an acceptor tells only the proposer that it has accepted.
  */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
-  // `choose(stream, n)` is a random integer below n. With five nodes, an `accept` quorum of 2 needs a `prepare` of 4.
+  // With five nodes, an `accept` quorum of 2 needs a `prepare` of 4.
   const accept = 1 + choose(stream, nodes.length)
   const quorums = { accept, prepare: nodes.length - accept + 1 }
   const distinguished = pick(stream, nodes)

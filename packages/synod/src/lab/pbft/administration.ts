@@ -2,7 +2,7 @@ import { choose, present, type MembershipChange, type NodeId, type RandomState }
 import type { Administration, AdminOperation } from '../../simulator/index.ts'
 import { pace } from '../log-engine/store/store-workload.ts'
 
-// The membership changes in the plan of a simulated PBFT run. `choose(stream, n)` draws an integer below n.
+// The membership changes in the plan of a simulated PBFT run.
 
 const addedNodesMax = 6
 

@@ -21,8 +21,8 @@ export interface PbftSettings extends StoreSettings {
 const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 
 /**
- * Draws the settings of one run. `choose(stream, n)` draws an integer below n. Most sizes and intervals are far below
- * production's, so that even a short run reaches checkpoints and snapshots. `PbftOptions` explains each option.
+ * Draws the settings of one run. Most sizes and intervals are far below production's, so that even a short run reaches
+ * checkpoints and snapshots. `PbftOptions` explains each option.
  */
 export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
   // The fallback is never used. It only shows the compiler that there is a result.

@@ -38,8 +38,8 @@ const answeredMax = 1000
 const releaseTimer = 'liar'
 
 /**
- * Returns the function with which a Byzantine replica sends. It distorts each message to a peer, and passes the result
- * to `sendAhead`, which does not wait for the disk as `send` does. A peer that the `twin` talks to gets nothing.
+ * Returns the function with which a Byzantine replica sends. It distorts each message to a peer. A peer that the `twin`
+ * talks to gets nothing.
  */
 function distortingSender(
   attacker: Attacker,

@@ -60,7 +60,7 @@ export class Twin {
   /** The twin has no state machine, and persists nothing. */
   private environment(): PbftEnvironment {
     const { env } = this
-    // `send` would wait until earlier records are on disk. The twin has none to wait for, so it uses `sendAhead`.
+    // The twin has no records to wait for, so it uses `sendAhead`.
     const send = (to: NodeId, message: Message): void => {
       if (to === env.self) this.inbox.push(message)
       else if (this.speaksTo(to)) env.sendAhead(to, message)

@@ -34,7 +34,6 @@ export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
     const { env, state, chain } = this
     const isJustProduced = block.producer === env.self && block.slot === state.slot && block.parent === chain.head
-    // `choose(n)` draws a random integer below n.
     const isReplaced = isJustProduced && env.choose(4) !== 0
     if (!isReplaced) return super.take(block)
 

@@ -42,7 +42,7 @@ export function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStak
   return { ...defaultProofOfStakeOptions, genesis, blockInterval: 2000, slotsPerEpoch: 4, ...proofOfStake }
 }
 
-/** `pick` draws one element of a list, so a repeated one is more likely. `choose(stream, n)` draws from 0 to n - 1. */
+/** `pick` draws one element of a list, so a repeated one is more likely. */
 export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // Besides the defaults, these choices include limits so small that even a short run reaches them.
   const proofOfStake = {

@@ -39,8 +39,8 @@ export class SimulatedMiner extends ProofOfWork {
     options: ProofOfWorkOptions,
     signerOf: (payer: NodeId) => Signs = () => env,
   ) {
-    // The production code announces every new block with `sendAhead`, which sends without waiting for the disk. So it
-    // gets an `overlay` of the environment, in which that one method drops any message about a withheld block.
+    // The production code announces every new block with `sendAhead`. So it gets an `overlay` of the environment, in
+    // which that one method drops any message about a withheld block.
     const sendAhead: typeof env.sendAhead = (to, message, ...rest) => {
       if (!revealsWithheld(message, this.state, env.self)) env.sendAhead(to, message, ...rest)
     }

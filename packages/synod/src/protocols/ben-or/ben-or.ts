@@ -277,7 +277,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** Asks all nodes to send their votes for the current round again. */
   private requestVotes(): void {
     const { state, env } = this
-    // `sendAhead` does not wait for pending writes to become durable. A request promises nothing, so it need not.
+    // A request promises nothing, so it need not wait for the disk.
     for (const id of this.nodes) env.sendAhead(id, { type: 'missing', round: state.round })
     this.setRepeatTimer()
   }

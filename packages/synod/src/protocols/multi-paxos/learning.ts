@@ -179,8 +179,8 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, asker:
   // If the values are probably still on their way to the asker, more copies would only queue up behind them.
   if (areProposalsInTransit(paxos, asker, first) || isEarlierResponseQueued(paxos, asker)) return
 
-  // The slots up to `compacted` are no longer in the log, so only the snapshot can supply them. Both responses use
-  // `sendAhead`, which does not wait for this member's disk: a chosen value is already durable on a quorum.
+  // The slots up to `compacted` are no longer in the log, so only the snapshot can supply them. Neither response waits
+  // for this member's disk: a chosen value is already durable on a quorum.
   if (first <= state.compacted) {
     const { snapshot } = state
     if (snapshot !== undefined) env.sendAhead(asker, { type: 'installSnapshot', snapshot })

@@ -43,8 +43,7 @@ import type { Progress } from './state.ts'
 // These rounds have nothing to do with ballots. `state.round` grows with each heartbeat and each batch of reads. Every
 // request carries it, and the response echoes it. The leader's ballot is `state.promised`.
 //
-// `env` is the host, the program that runs this protocol. `env.send` holds a message back until the records written
-// before it are on disk, and `env.sendAhead` sends at once.
+// `env` is the host, the program that runs this protocol.
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10

@@ -153,7 +153,7 @@ function stepDown(paxos: MultiPaxosContext): void {
   // An `accept` without values is a heartbeat, which tells the followers how far the log is decided.
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
   const nextLeader = mostCaughtUp(paxos)
-  // `promised` is this leader's ballot. `sendAhead` sends without waiting for the disk.
+  // `promised` is this leader's ballot.
   if (nextLeader !== undefined) env.sendAhead(nextLeader, { type: 'handOver', ballot: state.promised })
   becomeFollower(paxos, undefined)
 }

@@ -58,7 +58,7 @@ export function continueTransfer(paxos: MultiPaxosContext): void {
   const hasUndecidedProposals = state.nextSlot !== state.decided + 1
   if (targetProgress === undefined || hasUndecidedProposals || targetProgress.decided < state.decided) return
 
-  // `promised` is this leader's ballot. `sendAhead` sends without waiting for the disk.
+  // `promised` is this leader's ballot.
   env.sendAhead(state.transfer, { type: 'handOver', ballot: state.promised })
 }
 

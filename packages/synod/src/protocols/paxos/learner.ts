@@ -52,7 +52,7 @@ export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   env.decide(1, ballot.round, value)
 }
 
-/** Uses `sendAhead`, which does not wait for our own disk, because the chosen value is already durable on a quorum. */
+/** Does not wait for our own disk, because the chosen value is already durable on a quorum. */
 function announceChosen({ env, nodes }: Replica, chosen: Proposal): void {
   for (const id of nodes) if (id !== env.self) env.sendAhead(id, { type: 'chosen', ...chosen })
 }

@@ -78,7 +78,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
     const isRequest = type === 'wish' || type === 'prepare' || type === 'accept'
     if (chosen === undefined || !isRequest) return
 
-    // Unlike `send`, `sendAhead` does not wait for the disk. That is safe, because this message promises nothing.
+    // This message promises nothing, so it need not wait for the disk.
     this.env.sendAhead(from, { type: 'chosen', ...chosen })
   }
 }

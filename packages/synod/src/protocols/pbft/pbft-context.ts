@@ -21,8 +21,7 @@ import { primaryOf } from './quorums.ts'
 import { decidedOf, type PbftState } from './state.ts'
 
 // The context that every part of the PBFT replica works on, and the helpers with which they write records and send
-// messages. There are two ways to send. `env.send` holds a message until all earlier records are on disk, and
-// `env.sendAhead` sends it at once.
+// messages.
 //
 // The cluster's members are voters, which are listed in `state.replicas`, and learners, which follow the log without
 // voting. `state.configuration` counts how often the voters have changed.

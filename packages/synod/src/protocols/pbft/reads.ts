@@ -14,8 +14,8 @@ import { decidedOf, type PbftState, type PendingRead } from './state.ts'
 // ordered requests (arXiv 2107.11144).
 //
 // Up to f replicas may be faulty. A "configuration" is a numbered period with one set of voters. Each waiting read has
-// `answers`, the sequence number with which each replica has responded. `sendAhead` sends a message without waiting for
-// the disk, and `env.readable` tells the member that it may serve a read once it has applied the given index.
+// `answers`, the sequence number with which each replica has responded. `env.readable` tells the member that it may
+// serve a read once it has applied the given index.
 
 /** Starts a read: notes this replica's own response, and asks the others for theirs. Always returns true. */
 export function read(pbft: PbftContext, id: ReadId): boolean {

@@ -33,8 +33,6 @@ import { repeatVouchers } from './vouchers.ts'
 // - `state.claims` collects each peer's claim during the current interval.
 // - `state.claimed` is the number that we believed at the end of the previous interval, or infinity if fewer than f + 1
 //   peers reported.
-//
-// `env.sendAhead` sends a message at once, whereas `env.send` first waits for the disk.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
 const repeatedVotesMax = 16

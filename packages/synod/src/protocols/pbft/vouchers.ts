@@ -78,7 +78,7 @@ function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSna
     vouchers: signed,
     asks: true,
   }
-  // The followers include learners. `sendAhead` sends at once, without waiting for the journal's sync.
+  // The followers include learners.
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
 }
 

@@ -47,8 +47,6 @@ import type { Progress } from './state.ts'
 //
 //   probe --accepted--> replicate --an append is rejected or lost--> probe
 //   probe or replicate --the next entry is compacted--> snapshot --installed--> replicate
-//
-// `env.send` holds a message back until earlier records are durable, and `env.sendAhead` does not wait for the disk.
 
 /** A new leader's initial view of a member (Figure 2). No entry is known to match, and it probes from the log's end. */
 export function newProgress(raft: RaftContext): Progress {

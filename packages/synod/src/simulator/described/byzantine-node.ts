@@ -179,7 +179,6 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     const prefix = isTwin ? twinTimerPrefix : ''
     const send = (to: NodeId, message: Message): void => {
       if (to !== env.self) {
-        // Unlike `send`, `sendAhead` does not wait until the node's records are on disk.
         for (const distorted of this.distort(message, to, isTwin)) env.sendAhead(to, distorted)
       } else if (isTwin) {
         this.twinInbox.push(message)

@@ -34,7 +34,6 @@ describe("a participant's message", () => {
   })
 
   test('causes a violation if it is sent earlier', () => {
-    // Unlike `send`, `sendAhead` does not wait for the disk.
     class Hasty extends Gossip {
       override broadcast(text: string): void {
         for (const id of this.nodes) this.env.sendAhead(id, { text })

@@ -6,8 +6,8 @@ import type { Fault, FaultType } from './faults.ts'
 // Chooses the target, the duration and the strength of one fault, whose type and time are given.
 //
 // Most times are multiples of `pace`, which is close to the protocol's timeouts. From a random stream, `between` draws
-// a real number, `within` an integer, `choose` an integer below a limit, and `exponential` a positive number with mean
-// 1. `chance` returns true with the given probability.
+// a real number, `within` an integer, and `exponential` a positive number with mean 1. `chance` returns true with the
+// given probability.
 
 /** What a single fault depends on. */
 interface FaultContext {

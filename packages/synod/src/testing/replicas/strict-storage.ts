@@ -50,9 +50,8 @@ export function strictStorageMachine(
  * runs each change twice, with a rollback in between, and compares the runs. It also checks that the state survives a
  * snapshot.
  *
- * A machine with `execution: 'leader'` works differently, through `writeRecorder`. Only the leader runs a command. It
- * records the command's writes and undoes them, and all members then replay those writes. Such a command need not be
- * deterministic, so it runs once, and only the undoing and the replay are checked.
+ * A machine with `execution: 'leader'` works differently, through `writeRecorder`. Its commands need not be
+ * deterministic, so each runs once, and only the undoing and the replay are checked.
  */
 class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly machine: AnyStorageMachine

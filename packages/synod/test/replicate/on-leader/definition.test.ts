@@ -4,8 +4,7 @@ import { sqlite } from '../../../src/api/sqlite.ts'
 import type { ClientApi } from '../../../src/machine/index.ts'
 import { standaloneMachine } from '../../fixtures/replicate/standalone-machine.ts'
 
-// With `execution: 'leader'`, only the leader runs a machine's commands. These tests check the option's types, and the
-// errors for a definition that misuses it.
+// These tests check the types of `execution: 'leader'`, and the errors for a definition that misuses it.
 
 test('`execution` changes no types of calls', () => {
   const inDatabase = sqlite({ migrations: [''], execution: 'leader', commands: { add: (_, n: number) => [n] } })

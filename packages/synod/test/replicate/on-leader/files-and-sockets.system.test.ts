@@ -6,8 +6,8 @@ import { sqlite } from '../../../src/api/sqlite.ts'
 import { crash } from '../../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 
-// With `execution: 'leader'`, only the leader runs a command, and the members replicate what it wrote. A command
-// therefore need not be deterministic, and its code may change. These tests cover backups and clients in that mode.
+// With `execution: 'leader'`, a command need not be deterministic, and its code may change. These tests cover backups
+// and clients in that mode.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.

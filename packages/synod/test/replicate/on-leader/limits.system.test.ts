@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { sqlite } from '../../../src/api/sqlite.ts'
 import { LocalCluster } from '../../fixtures/replicate/local-cluster.ts'
 
-// With `execution: 'leader'`, only the leader runs a command, and its writes and result go into one log entry. These
-// tests check the size limit that follows, and that a misplaced option is refused.
+// With `execution: 'leader'`, a command's writes and result go into one log entry. These tests check the size limit
+// that follows, and that a misplaced option is refused.
 //
 // `cluster.options(node, members)` gives the options of member `node`, in a cluster with one member for each letter of
 // `members`.

@@ -5,8 +5,8 @@ import { simulateReplicas } from '../../../src/testing/replicas/simulate-replica
 import { elect } from '../../fixtures/replicate/leadership.ts'
 import { withoutFaults, salesSchema } from '../../fixtures/replicate/sales-deployment.ts'
 
-// With `execution: 'leader'`, the leader runs the commands of all members. During a deployment, it may lack a command or
-// an input field that the caller's code has. Such a call must wait, and not lose its field.
+// During a deployment with `execution: 'leader'`, the leader may lack a command or an input field that the caller's
+// code has. Such a call must wait, and not lose its field.
 //
 // The members start with the code `upgradeFrom`, and `replicas.deploy(member)` restarts one with `machine`.
 

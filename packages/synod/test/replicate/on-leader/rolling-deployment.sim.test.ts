@@ -13,8 +13,7 @@ import {
   sqliteHandlers,
 } from '../../fixtures/replicate/sales-deployment.ts'
 
-// With `execution: 'leader'`, only the leader runs a command, and the members store its writes. Their code may then
-// differ, so a rolling deployment fails no call.
+// With `execution: 'leader'`, the members' code may differ, so a rolling deployment fails no call.
 //
 // The machines have one command, `sell`, which stores a receipt such as "fixed 9f3a". Its first word shows which code
 // ran the command. It ends with a random ID, which members that ran the command themselves would not agree on.

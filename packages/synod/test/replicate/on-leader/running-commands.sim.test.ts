@@ -5,8 +5,8 @@ import { simulateReplicas } from '../../../src/testing/replicas/simulate-replica
 import { elect } from '../../fixtures/replicate/leadership.ts'
 import { withoutFaults, notesSchema } from '../../fixtures/replicate/notes-machine.ts'
 
-// With `execution: 'leader'`, only the leader runs a command. These tests check what the command sees there, and that
-// its writes and errors reach all members.
+// These tests check what a command sees on the leader with `execution: 'leader'`, and that its writes and errors reach
+// all members.
 
 test('a command sees the real clock and real random values, and all members store them', async () => {
   const real = { date: Date, random: Math.random }

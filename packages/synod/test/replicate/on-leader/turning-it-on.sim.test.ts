@@ -9,9 +9,9 @@ import {
   type SalesReplicas,
 } from '../../fixtures/replicate/sales-deployment.ts'
 
-// By default (`execution: 'all'`), every member runs each command. With `execution: 'leader'`, which the titles call
-// "the option", only the leader does. These tests count a command's runs to see when the option takes effect.
-// `deployUnderLoad` restarts each member in turn with other code, and fails unless all concurrent calls succeed.
+// The titles call `execution: 'leader'` "the option". These tests count a command's runs to see when the option takes
+// effect. `deployUnderLoad` restarts each member in turn with other code, and fails unless all concurrent calls
+// succeed.
 //
 // The option needs the cluster to have raised its "level", which says which of Synod's formats are in force. The members
 // in `holding` start with `holdUpgrade`, which postpones that raise until they restart without it, or until

@@ -14,10 +14,7 @@ export function nodeEnvironment<Env extends Sends>(
   return Object.assign(partitioned(env, reaches), boundMethodsOf(signs))
 }
 
-/**
- * Returns a view of the environment (an `overlay`) whose two send methods lose messages to unreachable peers. They
- * differ in that `send` waits for the node's disk, and `sendAhead` does not.
- */
+/** Returns a view of the environment (an `overlay`) whose two send methods lose messages to unreachable peers. */
 function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
   return overlay(env, {
     send: (to: NodeId, message: never) => {

@@ -189,7 +189,6 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         member().journal.push(record)
         this.beginSync(member())
       },
-      // `send` waits until all earlier records are durable, and `sendAhead` does not.
       send: (to, message) => {
         const { journal, synced, held } = member()
         if (journal.length === synced) this.transmit(id, to, message)

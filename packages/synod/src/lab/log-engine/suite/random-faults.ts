@@ -1,5 +1,4 @@
 // Draws the disk damage and the membership changes for a random test run of a log engine, such as Raft.
-// `choose(stream, n)` draws an integer from 0 to n - 1 from a seeded stream of random numbers.
 
 import { choose, present, type MembershipChange, type NodeId, type RandomState } from '../../../core/index.ts'
 import type { EngineMember } from './engine-member.ts'

@@ -31,7 +31,7 @@ export function randomWorldOptions(seed: number): EngineWorldOptions {
   return {
     seed,
     members: ['a', 'b', 'c', 'd', 'e'].slice(0, choose(stream, 3) === 0 ? 5 : 3),
-    // The shortest and the longest time of a message, and of a disk sync. `choose(stream, n)` draws an integer below n.
+    // The shortest and the longest time of a message, and of a disk sync.
     delay: [1, 1 + choose(stream, 40)],
     sync: [1, 1 + choose(stream, 20)],
     lost: choose(stream, 150),

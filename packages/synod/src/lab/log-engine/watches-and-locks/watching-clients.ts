@@ -50,7 +50,7 @@ class WatchingClient {
 
     this.connection?.close()
     const runningIds = world.up()
-    // `choose` draws an integer below a positive bound. If no member is running, the client stays without a connection.
+    // `choose` needs at least one alternative. If no member is running, the client stays without a connection.
     const id = runningIds[choose(world.random, Math.max(1, runningIds.length))]
     const member = id === undefined ? undefined : members.get(id)
     this.connection = member === undefined ? undefined : this.connect(member)

@@ -68,8 +68,7 @@ export class HostedProtocol implements UserProtocol {
   /** The protocol gets an environment in which some methods are replaced, to check or to intercept what it does. */
   private userEnvironment({ inputCount, lateDisk, onLargeChoice }: HostParts): UserEnvironment {
     const { env } = this
-    // `send` waits for the node's disk, and `sendAhead` does not. `deferrable` is an option of `sendAhead`, which is
-    // only passed on. Here and below, `checkPlain` throws `NotExplorable` for a Map or other data that is not plain.
+    // Here and below, `checkPlain` throws `NotExplorable` for a Map or other data that is not plain.
     const interceptSend = (method: 'send' | 'sendAhead', to: NodeId, message: unknown, deferrable = false): void => {
       checkPlain(message, 'message')
       this.hasSent = true

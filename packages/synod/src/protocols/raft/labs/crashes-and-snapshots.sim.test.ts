@@ -6,8 +6,7 @@ import { choose, present, seeded } from '../../../core/index.ts'
 // lose, duplicate and delay messages.
 //
 // `agree(world, n, members)` proposes the command n until those members have decided it. `expectConvergence` ends all
-// faults, and returns the commands that all members then have. `world.run` takes milliseconds, and `choose(dice, n)`
-// draws an integer below n.
+// faults, and returns the commands that all members then have. `world.run` takes milliseconds.
 
 /** Of a thousand messages, 100 are lost and 50 duplicated. Each is delayed by 1 to 27 ms. */
 const unreliable = { lost: 100, duplicated: 50, delay: [1, 27] } as const

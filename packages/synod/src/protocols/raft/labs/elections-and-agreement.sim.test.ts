@@ -8,7 +8,7 @@ import type { Message } from '../messages.ts'
 //
 // `world.propose(leader, 17)` proposes a command, which a member's machine lists as "a17" if a leads.
 // `agree(world, 17, members)` proposes it until those members have decided it. `world.partition(group)` isolates every
-// member outside the group, `world.run` takes milliseconds, and `choose(dice, n)` draws an integer below n.
+// member outside the group, and `world.run` takes milliseconds.
 
 const seven = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
