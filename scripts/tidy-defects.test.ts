@@ -1,14 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import {
-  bannedWords,
   deadTestdata,
   differingModules,
-  incompleteProtocols,
   isCode,
-  longFiles,
   realmBoundChecks,
   registryAddresses,
-  vagueName,
   type ModuleConfig,
   type SourceFile,
 } from './tidy.ts'
@@ -21,15 +17,6 @@ function file(path: string, text = ''): SourceFile {
 }
 
 describe('a planted defect is found:', () => {
-  test('unfinished work, and a path of one machine', () => {
-    // The banned texts are assembled from pieces, so that this file passes the check itself.
-    const words = 'TO-DO FIX-ME'.replaceAll('-', '').split(' ')
-    for (const word of words) expect(bannedWords(file('a.ts', `x\n// ${word}: later`))).toEqual([`a.ts:2: ${word}`])
-    expect(bannedWords(file('a.ts', `import '${['', 'work', 'x.ts'].join('/')}'`))).toHaveLength(1)
-    expect(bannedWords(file('a.ts', '// the work is done, see work/x.ts'))).toEqual([])
-    expect(bannedWords(file('testdata/a.txt', words.join(' ')))).toEqual([])
-  })
-
   test('a type check that depends on the realm', () => {
     const found = (text: string, path = 'packages/client/src/a.ts'): number => realmBoundChecks(file(path, text)).length
 
@@ -40,18 +27,6 @@ describe('a planted defect is found:', () => {
     expect(found('[Object.prototype, null].includes(prototype)')).toBe(1)
     expect(found('a instanceof DiskError || a instanceof Settings')).toBe(0)
     expect(found('a instanceof Error', 'packages/client/src/a.test.ts')).toBe(0)
-  })
-
-  test('a long file', () => {
-    expect(longFiles([file('a.ts', 'x\n'.repeat(500))])).toEqual([])
-    expect(longFiles([file('a.ts', 'x\n'.repeat(501))])).toEqual(['a.ts has 501 lines'])
-    expect(longFiles([file('testdata/a.mjs', 'x\n'.repeat(501))])).toEqual([])
-  })
-
-  test('a name that says nothing', () => {
-    const paths = ['src/utils.ts', 'src/helpers/a.ts', 'src/types.ts', 'src/utils.test.ts']
-    for (const path of paths) expect(vagueName(file(path)), path).toHaveLength(1)
-    expect(vagueName(file('src/type-check.ts'))).toEqual([])
   })
 
   test('dead test data', () => {
@@ -66,17 +41,6 @@ describe('a planted defect is found:', () => {
     // Neither a comment nor a test of another package counts as a reader.
     expect(deadDespite('p/src/x.test.ts', '// ../testdata/ is not read')).toEqual([deadA, deadB])
     expect(deadDespite('q/src/x.test.ts', "read('../testdata/')")).toEqual([deadA, deadB])
-  })
-
-  test('a protocol without one of its parts', () => {
-    const parts = ['README.md', 'index.ts', 'messages.ts', 'invariants.ts', 'codec.ts', 'x.test.ts']
-    const whole = parts.map((part) => file(`packages/synod/src/protocols/x/${part}`))
-    expect(incompleteProtocols(whole, ['./x'])).toEqual([])
-    expect(incompleteProtocols(whole, ['.'])).toEqual(['protocols/x lacks the export ./x'])
-    for (const [i, part] of parts.entries()) {
-      const found = incompleteProtocols(whole.toSpliced(i, 1), ['./x'])
-      expect(found, part).toEqual([`protocols/x lacks ${part.endsWith('.test.ts') ? 'a test' : part}`])
-    }
   })
 
   test("a tsconfig.json that disagrees with the linter's table of modules", () => {

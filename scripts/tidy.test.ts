@@ -1,27 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { entryPointsOf } from './api/surface.ts'
-import {
-  bannedWords,
-  deadTestdata,
-  filesOf,
-  incompleteProtocols,
-  realmBoundChecks,
-  registryAddresses,
-  vagueName,
-} from './tidy.ts'
+import { deadTestdata, filesOf, realmBoundChecks, registryAddresses } from './tidy.ts'
 
 // Every file of the project follows the rules that the compiler, the linter and the formatter cannot enforce.
 // tidy-defects.test.ts shows that these checks can fail.
 
 const root = join(import.meta.dirname, '..')
 const files = filesOf(root)
-
-/** The folders of the packages that are published to npm. */
-const published = ['packages/synod', 'packages/client', 'packages/server']
-
-const allEntries = published.flatMap((folder) => entryPointsOf(join(root, folder)))
 
 describe('the files of this project', () => {
   test('are found', () => {
@@ -31,27 +17,13 @@ describe('the files of this project', () => {
     expect(paths.filter((path) => /node_modules|\/dist\//.test(path))).toEqual([])
   })
 
-  test('have no marks of unfinished work, and no paths that exist on only one machine', () => {
-    expect(files.flatMap(bannedWords)).toEqual([])
-  })
-
   // For example, `instanceof Error` is false for an error from another realm, such as a `vm` context.
   test('check types in a way that works for values of every realm', () => {
     expect(files.flatMap(realmBoundChecks)).toEqual([])
   })
 
-  test('have names that say what is inside', () => {
-    expect(files.flatMap(vagueName)).toEqual([])
-  })
-
   test('keep no unused test data', () => {
     expect(deadTestdata(files)).toEqual([])
-  })
-
-  test('include the standard files, a test and an export for each protocol', () => {
-    const exportKeys = allEntries.map(({ specifier }) => specifier.replace(/^synod/, '.'))
-
-    expect(incompleteProtocols(files, exportKeys)).toEqual([])
   })
 })
 

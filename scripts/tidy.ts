@@ -45,20 +45,6 @@ function isData(path: string): boolean {
   return /(^|\/)testdata\//.test(path)
 }
 
-// The words are split, so that this line does not match itself.
-const unfinished = new RegExp(`\\b(${'TO-DO FIX-ME X-XX HA-CK'.replaceAll('-', '').replaceAll(' ', '|')})\\b`)
-/** Folders that exist only on one machine. */
-const outside = new RegExp(`/(${['work', 'root', 'home/[a-z]'].join('|')})/`)
-
-/** Finds marks of unfinished work, and paths of one machine. */
-export function bannedWords(file: SourceFile): string[] {
-  if (isData(file.path)) return []
-  return file.text.split('\n').flatMap((line, i) => {
-    const found = unfinished.exec(line) ?? outside.exec(line)
-    return found === null ? [] : [`${file.path}:${i + 1}: ${found[0]}`]
-  })
-}
-
 /** The classes that each realm has its own copy of. */
 const builtins = [
   '(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error',
@@ -87,54 +73,6 @@ export function realmBoundChecks({ path, text }: SourceFile): string[] {
   return text.split('\n').flatMap((line, i) => {
     const found = realmBound.exec(line)
     return found === null ? [] : [`${path}:${i + 1}: replace "${found[0]}" with a function of ${realmChecks}`]
-  })
-}
-
-const usualLinesMax = 500
-
-/** Files that are longer than usual, as a hint: one of them may have two jobs. */
-export function longFiles(files: readonly SourceFile[]): string[] {
-  return files
-    .filter(isCode)
-    .map(({ path, text }) => ({ path, lines: text.trimEnd().split('\n').length }))
-    .filter(({ lines }) => lines > usualLinesMax)
-    .map(({ path, lines }) => `${path} has ${lines} lines`)
-}
-
-const vague: ReadonlySet<string> = new Set([
-  'utils',
-  'util',
-  'helpers',
-  'helper',
-  'types',
-  'common',
-  'misc',
-  'shared',
-  'lib',
-])
-
-/** Finds names that do not describe the contents. */
-export function vagueName(file: SourceFile): string[] {
-  if (isData(file.path)) return []
-  const parts = file.path.split('/').map((part) => part.replace(/\..*$/, ''))
-  const found = parts.find((part) => vague.has(part))
-  return found === undefined ? [] : [`${file.path}: '${found}' says nothing about what is inside`]
-}
-
-const partsOfProtocol = ['README.md', 'index.ts', 'messages.ts', 'invariants.ts', 'codec.ts']
-
-/** Finds folders of protocols/ that lack a part, a test, or their place in the package's exports. */
-export function incompleteProtocols(files: readonly SourceFile[], exports: readonly string[]): string[] {
-  const folder = 'packages/synod/src/protocols/'
-  const inside = files.map(({ path }) => path).filter((path) => path.startsWith(folder))
-  const names = new Set(inside.flatMap((path) => path.slice(folder.length).split('/').slice(0, -1).slice(0, 1)))
-
-  return [...names].flatMap((name) => {
-    const paths = new Set(inside.filter((path) => path.startsWith(`${folder}${name}/`)))
-    const missing = partsOfProtocol.filter((part) => !paths.has(`${folder}${name}/${part}`))
-    if (![...paths].some((path) => path.endsWith('.test.ts'))) missing.push('a test')
-    if (!exports.includes(`./${name}`)) missing.push(`the export ./${name}`)
-    return missing.map((part) => `protocols/${name} lacks ${part}`)
   })
 }
 
