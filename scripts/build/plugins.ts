@@ -71,7 +71,7 @@ export function commit(): Plugin {
   return {
     name: 'commit',
     transform: {
-      filter: { id: /config[/\\]version\.ts$/ },
+      filter: { id: /base[/\\]version\.ts$/ },
       handler: (code) => ({ code: code.replace("'unknown'", JSON.stringify(sourceCommit())), map: null }),
     },
   }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { sourceCommit } from '../../../../scripts/build/source-commit.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
 import { main, run, runCommandInProcess, Running, synod, temporaryFolder } from '../../test/fixtures/processes.ts'
 import type { Ended } from '../../test/fixtures/processes.ts'
@@ -9,6 +10,15 @@ import { startMemberProcess } from '../../test/fixtures/start/member-process.ts'
 //
 // `run` runs a `synod` command in a process of its own. `synod` starts a process, and `said` waits until its output
 // matches. `startMemberProcess` starts a cluster of one, and returns its client URL.
+
+test('the bundled command knows its commit', async () => {
+  const isKnown = sourceCommit() !== 'unknown'
+
+  const { stdout } = await run(['version'])
+
+  // The bundle may be from an earlier commit, if no source file has changed since.
+  expect(stdout).toMatch(isKnown ? /^commit [\da-f]{7,}(-dirty)?$/m : /^commit unknown$/m)
+})
 
 describe('what commands print about one member', () => {
   test('clients get the advertised address, and never the listening one', async () => {
