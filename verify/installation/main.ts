@@ -156,6 +156,9 @@ await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
   npmInstall(project, '--allow-git=root', `git+file://${root}`)
   await firstSteps(project, { ...withNpx, client: 'synod/client' })
   assertManualImports(project)
+
+  const commit = project.run('git', '-C', root, 'rev-parse', '--short=12', 'HEAD').trim()
+  assert.equal(project.run(...withNpx.synod, 'version').split('\n')[1], `commit ${commit}`)
 })
 
 await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async () => {

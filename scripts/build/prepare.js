@@ -1,0 +1,23 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+// The `prepare` script, which builds Synod during an installation. It is JavaScript, because an installation may run on
+// a Node.js that cannot load TypeScript.
+//
+// To install from git, npm runs `prepare` twice in a temporary clone: after it has installed the clone's dependencies,
+// and before it packs the clone. The first run leaves a marker, so that the second builds nothing.
+
+const marker = join(import.meta.dirname, '../../node_modules/.synod-built')
+
+/** npm sets this variable only for the first run in a temporary clone. If that changes, it merely builds twice. */
+const isTemporaryClone = process.env['_PACOTE_NO_PREPARE_'] !== undefined
+
+if (!existsSync(marker)) {
+  // On Windows, npm is a batch file, which only a shell can start.
+  const { status, error } = spawnSync('npm run --silent build:installation', { shell: true, stdio: 'inherit' })
+  if (error !== undefined) throw error
+  if (status !== 0) process.exit(status ?? 1)
+
+  if (isTemporaryClone) writeFileSync(marker, '')
+}
