@@ -28,7 +28,7 @@ export function debianBase(): string {
     'bookworm',
   ]
   return cached('deployment/base', options, (folder) => {
-    run(['unshare', '--mount', 'mmdebstrap', ...options, folder, 'deb http://deb.debian.org/debian bookworm main'])
+    run(['unshare', '--mount', 'mmdebstrap', ...options, folder])
   })
 }
 
