@@ -14,6 +14,8 @@ const keptBufferBytesMax = 4 * 1024 * 1024
 declare const TextEncoder: new () => { encode(text: string): Uint8Array }
 
 const encoder = new TextEncoder()
+/** Splits a 64-bit integer into its halves, several times faster than BigInt arithmetic. */
+const halves = new DataView(new ArrayBuffer(8))
 
 /**
  * Writes a message backward, from its last byte to its first. A nested message's length is then known when its prefix
@@ -94,9 +96,10 @@ export class ProtoWriter {
 
   /** Writes an integer without a tag. A packed list is a sequence of these, between `begin` and `end`. */
   packed(value: bigint): void {
-    // A small value needs no BigInt arithmetic to be split into its low and its high 32 bits.
-    if (value >= 0n && value < 0x8000_0000n) this.writeVarint(Number(value), 0)
-    else this.writeVarint(Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n)))
+    halves.setBigUint64(0, value)
+    const high = halves.getUint32(0)
+    const low = halves.getUint32(4)
+    this.writeVarint(low, high)
   }
 
   bytes(field: number, value: Uint8Array): void {

@@ -104,11 +104,11 @@ export class Checkpointer {
   }
 
   /**
-   * The current time on the lease clock. A faulty PBFT member may have set that clock to the largest number that can be
-   * encoded, so the result is capped, with room to add a window.
+   * Converts a local time to the lease clock. A faulty PBFT member may have set that clock to the largest number that
+   * can be encoded, so the result is capped, with room to add a window.
    */
-  private get time(): Milliseconds {
-    const time = this.leaseTimeAtTakeover + Math.floor(this.ports.now() - this.localTimeAtTakeover)
+  private leaseTime(localTime: number): Milliseconds {
+    const time = this.leaseTimeAtTakeover + Math.floor(localTime - this.localTimeAtTakeover)
     return Math.min(time, Number.MAX_SAFE_INTEGER - renewalWindowMs)
   }
 
@@ -116,10 +116,10 @@ export class Checkpointer {
    * Whether the next leader would honor a renewal that is acknowledged now. If less than half of the lease's window is
    * left, this also queues the lease for the next checkpoint, which extends the window.
    */
-  allowsRenewal({ id, grantedAt, renewedBy }: Lease): boolean {
+  allowsRenewal({ id, grantedAt, renewedBy }: Lease, now: number): boolean {
     if (!this.member.store.hasRule('lease-checkpoints')) return true
 
-    const windowLeft = (renewedBy ?? 0) - this.time
+    const windowLeft = (renewedBy ?? 0) - this.leaseTime(now)
     if (windowLeft < renewalWindowMs / 2) this.enqueue(id)
 
     // The rest is rule 1: no reading that was proposed so far may be beyond the lease's `renewedBy`.
@@ -206,7 +206,7 @@ export class Checkpointer {
     }
 
     // The end of the new window, which becomes the `renewedBy` of the listed leases.
-    const renewableUntil = this.time + renewalWindowMs
+    const renewableUntil = this.leaseTime(this.ports.now()) + renewalWindowMs
     this.member.submit(
       { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
       // `readable` is called only for reads.
@@ -235,7 +235,7 @@ export class Checkpointer {
   private readClock(): void {
     this.previousGrantedThrough = this.reading.grantedThrough
     // Despite its name, `leases.clock` is not the lease clock. It is the counter that numbers the grants.
-    this.reading = { time: this.time, grantedThrough: this.member.store.leases.clock }
+    this.reading = { time: this.leaseTime(this.ports.now()), grantedThrough: this.member.store.leases.clock }
     this.readAt = this.ports.now()
   }
 

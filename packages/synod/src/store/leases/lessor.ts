@@ -232,20 +232,19 @@ export class Lessor implements StoreObserver {
    * the log. The caller should then use `ask`.
    */
   renew(id: bigint): number | undefined {
-    const lease = this.restartCountdown(id)?.lease
+    const now = this.ports.now()
+    const lease = this.restartCountdown(id, now)?.lease
     if (lease === undefined) return undefined
-    return this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
+    return this.checkpointer?.allowsRenewal(lease, now) === true ? lease.ttlSeconds : undefined
   }
 
   /**
    * Restarts the lease's countdown, and returns it. Returns undefined if this member is not timing the lease, or if it
    * has run out: its expiration may then already be in the log.
    */
-  private restartCountdown(id: bigint): Countdown | undefined {
+  private restartCountdown(id: bigint, now: number): Countdown | undefined {
     const countdown = this.ensureLeadership() ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
-
-    const now = this.ports.now()
     if (hasRunOut(countdown, now)) return undefined
 
     restart(countdown, now)
@@ -286,7 +285,7 @@ export class Lessor implements StoreObserver {
    * @internal
    */
   renewAfterCheckpoint(id: bigint, renewed: (seconds: number) => void): boolean {
-    const countdown = this.restartCountdown(id)
+    const countdown = this.restartCountdown(id, this.ports.now())
     if (countdown === undefined) return false
 
     countdown.awaitsCheckpoint = true
