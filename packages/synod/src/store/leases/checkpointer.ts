@@ -163,8 +163,8 @@ export class Checkpointer {
    * of such a lease's TTL. It is also at most a third of this term's age, so that even short terms make progress.
    */
   private isDue(): boolean {
-    const { time } = this
     const now = this.ports.now()
+    const time = this.leaseTime(now)
     const waited = now - this.readAt
     const isDueWhateverTtl = waited >= Math.min(intervalMaxMs, (now - this.localTimeAtTakeover) / 3)
 
