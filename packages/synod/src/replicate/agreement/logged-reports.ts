@@ -8,7 +8,7 @@ import {
 } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
-import { membersWithout } from '../upgrade/features.ts'
+import { membersWithout } from '../base/release-features.ts'
 import type { Report } from './tally.ts'
 
 /**

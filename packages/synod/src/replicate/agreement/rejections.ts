@@ -3,7 +3,7 @@ import type { Thrown } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
-import { membersWithout } from '../upgrade/features.ts'
+import { membersWithout } from '../base/release-features.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 
 interface RejectionsParts {

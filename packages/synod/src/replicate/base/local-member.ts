@@ -7,9 +7,9 @@ import { Alarm } from './alarm.ts'
 import type { MemberHost } from './member-host.ts'
 import { nameIn } from './names.ts'
 import { OperationEncoder } from './operation-encoder.ts'
+import { membersWithout } from './release-features.ts'
 import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
-import { membersWithout } from '../upgrade/features.ts'
 import { Waits } from './waits.ts'
 
 /** A member with any engine. */

@@ -1,7 +1,7 @@
 import { Malformed, type Index, type Membership, type NodeId } from '../../core/index.ts'
 import { readUntrustedEntry, type EntryFilter, type MachineState, type Operation } from '../../machine/index.ts'
 import { mayPropose, type Decided } from './permissions.ts'
-import { membersWithout } from '../upgrade/features.ts'
+import { membersWithout } from '../base/release-features.ts'
 
 /**
  * A member proposes its commands in a session. It needs only one, and a few more if responses are lost. A faulty member

@@ -1,9 +1,9 @@
 import { Rejected, type Membership } from '../../core/index.ts'
 import { isRichText, usualCommandRules, type CommandRules } from '../../machine/index.ts'
 import { nameIn } from '../base/names.ts'
-import { membersWithout } from '../upgrade/features.ts'
+import { membersWithout } from '../base/release-features.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
-import { perMembership } from '../upgrade/per-membership.ts'
+import { perMembership } from '../base/per-membership.ts'
 
 /**
  * For a cluster whose members run versions of SQLite that behave differently, which are called dialects. Under these

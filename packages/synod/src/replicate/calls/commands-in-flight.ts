@@ -1,5 +1,5 @@
 import type { NumberedCommand } from './numbered-command.ts'
-import { Queue } from './queue.ts'
+import { Queue } from '../base/queue.ts'
 
 /** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
 const inFlightMax = 5000

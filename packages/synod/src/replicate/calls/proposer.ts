@@ -16,7 +16,7 @@ import { CommandsInFlight } from './commands-in-flight.ts'
 import { NumberedCommand, type Session } from './numbered-command.ts'
 import { doubted, forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
 import { Proposal } from './proposal.ts'
-import { Queue } from './queue.ts'
+import { Queue } from '../base/queue.ts'
 
 interface ProposerParts {
   readonly member: Pick<

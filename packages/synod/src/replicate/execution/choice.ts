@@ -3,7 +3,7 @@ import type { Handlers, MachineState, WayOfExecution } from '../../machine/index
 import { readContact } from '../../member/index.ts'
 import { leaderExecutionFeature } from '../leader/published.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { perMembership } from '../upgrade/per-membership.ts'
+import { perMembership } from '../base/per-membership.ts'
 import type { Execution } from './execution.ts'
 
 /** Whether any member announces, in its metadata, that its machine has the option `execution: 'leader'`. Cached. */

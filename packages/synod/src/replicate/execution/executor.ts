@@ -14,7 +14,7 @@
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import { usualCommandRules, type ReplicatedMachine, type Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
-import { Queue } from '../calls/queue.ts'
+import { Queue } from '../base/queue.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'

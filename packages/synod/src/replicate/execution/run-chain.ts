@@ -1,6 +1,6 @@
 import { assert, type Failure } from '../../core/index.ts'
 import type { MachineContext, ReplicatedMachine, Speculation } from '../../machine/index.ts'
-import { Queue } from '../calls/queue.ts'
+import { Queue } from '../base/queue.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { Job, JobOperation } from './job.ts'
 import { isVoidAfterApplying } from './stamps.ts'

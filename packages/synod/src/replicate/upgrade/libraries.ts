@@ -11,7 +11,7 @@
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { readContact } from '../../member/index.ts'
 import { nameIn } from '../base/names.ts'
-import { perMembership } from './per-membership.ts'
+import { perMembership } from '../base/per-membership.ts'
 import { hasStarted } from './versions.ts'
 
 export const libraryPrefix = 'library:'

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import crypto from 'node:crypto'
 import { startTimeout } from '../../platform/timeout.ts'
-import type { MemberHost } from './member-host.ts'
+import type { MemberHost } from '../base/member-host.ts'
 
 /** Gives a member the real clocks, timers and randomness of this process. `enter` calls into that member. */
 export function processHost(enter: MemberHost['enter']): MemberHost {
