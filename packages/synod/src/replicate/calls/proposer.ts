@@ -2,21 +2,19 @@ import { hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } fro
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../../machine/index.ts'
 import type { ClientCall, CommandRules, MachineState, Outcome, Thrown } from '../../machine/index.ts'
 import type { Rejections } from '../agreement/rejections.ts'
+import { abortedBefore, abortedMeanwhile } from '../base/abort.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
-import type { ExecutionChoice } from '../execution/choice.ts'
 import { asRejected, type LocalMember } from '../base/local-member.ts'
-import { CallStats } from '../monitoring/call-stats.ts'
+import { Queue } from '../base/queue.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
+import type { ExecutionChoice } from '../execution/choice.ts'
+import type { Execution, SentCommand } from '../execution/execution.ts'
+import { CallStats } from '../monitoring/call-stats.ts'
 import type { Transitions } from '../transitions.ts'
 import { commandRulesFor } from './command-rules.ts'
 import { checkCommandSize } from './command-size.ts'
-import { CommandsInFlight } from './commands-in-flight.ts'
-import { NumberedCommand, type Session } from './numbered-command.ts'
-import { doubted, forgotten, needsHigherLevel, overloaded, refused, unconfirmed } from './proposal-errors.ts'
-import { Proposal } from './proposal.ts'
-import { Queue } from '../base/queue.ts'
 
 interface ProposerParts {
   readonly member: Pick<
@@ -425,4 +423,314 @@ function isRetryable({ detail }: Failure): boolean {
   // time left.
   if (detail.code === 'overloaded') return detail.limit === 'queue'
   return detail.code === 'timeout' || detail.code === 'no-leader'
+}
+
+/** The member's own calls that have a signal count as one connection. This object stands for it. */
+const ownCallsWithSignal = {}
+
+/** One call of `Proposer.propose`, through all its attempts: its command, and the promise that its caller waits for. */
+class Proposal implements Caller {
+  /** The encoded command. */
+  readonly text: string
+  /** The command is not sent, or sent again, after this time. */
+  readonly until: number
+  /** The idempotency key (`name`), and a hash of the command, which reveals a reuse of the key for another command. */
+  key: { readonly name: string; readonly fingerprint: number } | undefined
+  /** The encoded command as the caller has passed it, before a schema has filled in defaults or converted values. */
+  unvalidated: string | undefined
+  /**
+   * If a client has sent the command: its ID and the call's number, by which a repetition at any member is recognized.
+   */
+  client: ClientCall | undefined
+  /** The client in another process that waits for the result. */
+  remote: Caller | undefined
+  /** Whether that client has sent the command before, and got no outcome. */
+  isRetry = false
+  /**
+   * The current attempt to put the command into the log, which knows whether the command may have been applied.
+   * Undefined while the command waits in the proposer's queue.
+   */
+  sentAs: { readonly mayBeApplied: boolean } | undefined
+  /** Whether the caller's promise has been resolved or rejected. */
+  isSettled = false
+  private readonly began: number
+  private readonly now: () => number
+  private readonly stats: CallStats
+  private readonly resolvePromise: (result: unknown) => void
+  private readonly rejectPromise: (failure: Failure) => void
+  private signal: AbortSignal | undefined
+
+  constructor(
+    text: string,
+    began: number,
+    until: number,
+    now: () => number,
+    stats: CallStats,
+    resolve: (result: unknown) => void,
+    reject: (failure: Failure) => void,
+  ) {
+    this.text = text
+    this.began = began
+    this.until = until
+    this.now = now
+    this.stats = stats
+    this.resolvePromise = resolve
+    this.rejectPromise = reject
+  }
+
+  /** Whether nobody waits for the result anymore. */
+  get cancelled(): boolean {
+    return this.isSettled || this.remote?.cancelled === true
+  }
+
+  /**
+   * How much longer the caller will wait. For a client in another process, that is the client's own timeout: if this
+   * member's timeout ends first, the client simply sends the command again.
+   */
+  get timeLeft(): number | undefined {
+    return this.remote === undefined ? this.until - this.now() : this.remote.timeLeft
+  }
+
+  /** A call of the member's own that has no signal cannot be canceled, so other calls show nothing about it. */
+  get connection(): object | undefined {
+    if (this.remote !== undefined) return this.remote.connection
+    return this.signal === undefined ? this : ownCallsWithSignal
+  }
+
+  get mayBeOvertaken(): boolean {
+    return this.remote?.mayBeOvertaken === true
+  }
+
+  rejectOnAbort(signal: AbortSignal): void {
+    this.signal = signal
+    if (signal.aborted) this.handleEvent()
+    else signal.addEventListener('abort', this)
+  }
+
+  /** Called when the signal is aborted. The proposal is its own event listener, which saves a closure. */
+  handleEvent(): void {
+    const { signal } = this
+    if (signal === undefined) return
+
+    const mayBeApplied = this.sentAs?.mayBeApplied === true
+    this.reject(mayBeApplied ? abortedMeanwhile(signal) : abortedBefore(signal))
+  }
+
+  /** `now` is passed in, so that a batch of commands can share one reading of the clock. */
+  resolve(result: unknown, now: number): void {
+    if (!this.isSettled) this.stats.succeeded(now - this.began)
+    this.settle()
+    this.resolvePromise(result)
+  }
+
+  reject(failure: Failure): void {
+    if (!this.isSettled) this.stats.failed(failure)
+    this.settle()
+    this.rejectPromise(failure)
+  }
+
+  private settle(): void {
+    this.isSettled = true
+    this.signal?.removeEventListener('abort', this)
+  }
+}
+
+// What the `Proposer` knows about a command from when it first sends it, until the command has a result.
+
+/**
+ * The replicated state remembers the outcomes of a session's commands, and so recognizes a command that is sent again.
+ */
+interface Session {
+  readonly number: number
+  lastSequence: number
+}
+
+/** Receives the result of each attempt. The `Proposer` implements this. */
+interface AttemptListener {
+  applied(numbered: NumberedCommand, outcome: Outcome | undefined): void
+  failed(numbered: NumberedCommand, failure: Failure): void
+}
+
+/**
+ * A `Proposal` is a caller's command, with its deadline and its promise. This class adds the sequence number that the
+ * command gets when it is first sent. It keeps that number each time it is sent again, which is called an _attempt_.
+ */
+class NumberedCommand implements SentCommand {
+  readonly proposal: Proposal
+  readonly session: number
+  readonly sequence: number
+  /** Flags that the log records with the command, such as whether it may contain values beyond JSON. */
+  readonly rules: CommandRules
+  /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
+  execution: Execution | undefined
+  /** Its approximate size as it was sent. */
+  bytes = 0
+  /** The failure of an earlier attempt whose outcome is unknown. If this is set, that attempt may still be applied. */
+  unknown: Unknown | undefined
+  /** Whether it will never be sent again. */
+  isRetired = false
+  private readonly proposer: AttemptListener
+
+  /** Takes the session's next sequence number. */
+  constructor(proposer: AttemptListener, proposal: Proposal, session: Session, rules: CommandRules) {
+    this.rules = rules
+    this.proposer = proposer
+    this.proposal = proposal
+    this.session = session.number
+    session.lastSequence++
+    this.sequence = session.lastSequence
+  }
+
+  /** Lets the member see whether anybody still waits for the result. */
+  get caller(): Caller {
+    return this.proposal
+  }
+
+  /** The deadline, after which the command is not sent again. */
+  get until(): number {
+    return this.proposal.until
+  }
+
+  /** The encoded command as the caller passed it, before a schema filled in defaults or converted values. */
+  get unvalidated(): string | undefined {
+    return this.proposal.unvalidated
+  }
+
+  get isRetry(): boolean {
+    return this.proposal.isRetry
+  }
+
+  /**
+   * Whether the command may have been applied, or may still be even if its caller gives up now. That is ruled out only
+   * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.
+   */
+  get mayBeApplied(): boolean {
+    if (this.unknown !== undefined) return true
+
+    const isStillOnThisMember = this.execution?.isQueued(this) === true
+    return !isStillOnThisMember
+  }
+
+  applied(outcome: Outcome | undefined): void {
+    this.proposer.applied(this, outcome)
+  }
+
+  /** The member calls this only for reads, but its interface for requests demands it of commands too. */
+  readable(): void {}
+
+  failed(failure: Failure): void {
+    this.proposer.failed(this, failure)
+  }
+}
+
+/** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
+const inFlightMax = 5000
+const bytesInFlightMax = 32 * 1024 * 1024
+
+/**
+ * Counts the commands that a member's `Proposer` has sent, until each is _retired_: it will never be sent again.
+ *
+ * Each command has a sequence number within a _session_. The cluster remembers the outcomes of a session's commands,
+ * and so recognizes one that is sent again.
+ */
+class CommandsInFlight {
+  count = 0
+  private bytes = 0
+  /** In the order in which they were first sent. A retired command stays until all before it are retired too. */
+  private readonly sent = new Queue<NumberedCommand>()
+
+  get hasCapacity(): boolean {
+    return this.count < inFlightMax && this.bytes < bytesInFlightMax
+  }
+
+  get oldest(): NumberedCommand | undefined {
+    return this.sent.first
+  }
+
+  /**
+   * Returns a sequence number below which the session has no command in flight, so that the cluster may forget those
+   * outcomes. If the oldest command belongs to an earlier, expired session, this returns 1, and nothing is forgotten.
+   */
+  lowestSequenceIn(session: number): number {
+    const { oldest } = this
+    return oldest?.session === session ? oldest.sequence : 1
+  }
+
+  add(numbered: NumberedCommand): void {
+    this.sent.push(numbered)
+    this.count++
+  }
+
+  /** Records the size of a command's operation, which is known only once it has been sent. */
+  countBytes(numbered: NumberedCommand, bytes: number): void {
+    numbered.bytes = bytes
+    this.bytes += bytes
+  }
+
+  retire(numbered: NumberedCommand): void {
+    numbered.isRetired = true
+    this.count--
+    this.bytes -= numbered.bytes
+    while (this.sent.first?.isRetired === true) this.sent.shift()
+  }
+}
+
+// The errors with which the `Proposer` fails a command. `Rejected` means that it was not applied, and `Unknown` that it
+// may have been.
+
+/** The reasons for which the state machine refuses a command without running it, by error code. */
+const refusals = {
+  'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
+  'too-many-keys':
+    'the idempotency keys have reached their limit of 256 MiB, and none has expired yet: lower `keyRetention` on all members, and finalize the Synod upgrade if it is held at level 1. Smaller results let more keys fit',
+  expired: 'the cluster no longer remembers this client’s earlier calls',
+} as const
+
+function refused(code: keyof typeof refusals): Rejected {
+  return new Rejected(refusals[code], { code })
+}
+
+/**
+ * The command has an idempotency key, or comes from a client. Older releases support neither, and the cluster's
+ * _level_, which says what features its members may use, still allows such releases.
+ */
+function needsHigherLevel(): Rejected {
+  return new Rejected(
+    'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',
+    { code: 'malformed' },
+  )
+}
+
+function overloaded(): Rejected {
+  return new Rejected('timed out while earlier commands were in flight: the command was not applied', {
+    code: 'overloaded',
+  })
+}
+
+/**
+ * The command's result is lost. Either `outcome` says that it was too large to keep, or there is no `outcome`, because
+ * the session in which the cluster remembers this member's commands has expired.
+ */
+function forgotten(outcome: Outcome | undefined): Unknown {
+  const message =
+    outcome === undefined
+      ? 'the session expired before the result arrived: the command may have been applied'
+      : 'the command was applied, but its result was too large to be kept for a retry'
+  return new Unknown(message, { code: 'forgotten' })
+}
+
+/**
+ * `apply` has thrown on this member. That counts as a rejection only once a majority of the members agrees, and their
+ * vote has not ended in time.
+ */
+function unconfirmed({ message }: Thrown): Unknown {
+  return new Unknown(
+    `\`apply\` threw an error on this member, but a majority has not confirmed the rejection: ${message}`,
+    { code: 'timeout' },
+  )
+}
+
+/** The command has an outcome on this member, but the member's state is still in doubt at the call's deadline. */
+function doubted(why: string | undefined): Unknown {
+  return new Unknown(`the command may have been applied, but its result is withheld: ${why}`, { code: 'timeout' })
 }

@@ -11,22 +11,20 @@
  *
  * @module
  */
-import { Rejected, Unknown, type Failure } from '../../core/index.ts'
-import { usualCommandRules, type ReplicatedMachine, type Speculation } from '../../machine/index.ts'
+import { assert, encodeUtf8, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
+import { usualCommandRules } from '../../machine/index.ts'
+import type { MachineContext, ReplicatedMachine, Speculation } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
-import { Queue } from '../base/queue.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'
+import { Queue } from '../base/queue.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
-import type { Job } from './job.ts'
+import { Uncommitted, type Job, type JobOperation } from './job.ts'
 import type { Pauses } from './pauses.ts'
-import { RunChain } from './run-chain.ts'
 import type { SlowCommands } from './slow-commands.ts'
-import { firstStampFrom } from './stamps.ts'
-import { Uncommitted } from './uncommitted.ts'
 
 interface ExecutorParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'enter' | 'requestTick' | 'sendAccepted'>
@@ -273,4 +271,176 @@ export function notLeading(): Rejected {
 
 function overdue(): Rejected {
   return new Rejected('timed out while the command waited at the leader: it was not applied', { code: 'overloaded' })
+}
+
+interface ChainParts {
+  readonly member: Pick<LocalMember, 'sendAccepted'>
+  readonly machine: Pick<ReplicatedMachine, 'state'>
+  /** Called after a break, once nothing is in flight, with the jobs that must start again. */
+  readonly restart: (jobs: readonly Job[]) => void
+  /** Called whenever an operation has been applied or has failed. */
+  readonly landed: () => void
+}
+
+/** These limits are below the member's own, which leaves room for all other operations. */
+const inFlightMax = 8192
+const bytesInFlightMax = 32 * 2 ** 20
+
+/** A job whose operation has been proposed. It _lands_ when the member calls `applied` or `failed`. */
+class Flight implements MachineContext {
+  readonly job: Job
+  readonly operation: JobOperation
+  bytes = 0
+  hasLanded = false
+  private readonly chain: RunChain
+
+  constructor(chain: RunChain, job: Job, operation: JobOperation) {
+    this.chain = chain
+    this.job = job
+    this.operation = operation
+  }
+
+  applied(): void {
+    this.chain.applied(this)
+  }
+
+  /** Part of `MachineContext`, but called only for reads. */
+  readable(): void {}
+
+  failed(failure: Failure): void {
+    this.chain.failed(this, failure)
+  }
+}
+
+/**
+ * With `execution: 'leader'`, each call and each due timer is a _job_. The leader executes the job's command, and
+ * proposes a _run_: an operation with the command's writes and its outcome. This class proposes those operations, and
+ * follows them until they are applied.
+ *
+ * The runs in flight form a chain. Suppose that runs 1, 2 and 3 are in flight, each made on the writes of those before
+ * it, and that run 1 is lost. Runs 2 and 3 must then have no effect either. To ensure that, each run leaves a unique
+ * number on the state, its _stamp_, and names the stamp that it expects to find there. A run that finds another stamp
+ * is _void_. After such a break, the chain waits until nothing is in flight, and has the jobs of the void runs started
+ * again in the same order.
+ */
+class RunChain {
+  /** While this is set, no further job may start. */
+  isBroken = false
+  private readonly parts: ChainParts
+  /** In the order in which they were proposed. A landed flight stays here until all earlier ones have landed. */
+  private readonly flights = new Queue<Flight>()
+  private bytesInFlight = 0
+  /** The jobs whose operations were void. They start again with the next chain. */
+  private voided: Job[] = []
+
+  constructor(parts: ChainParts) {
+    this.parts = parts
+  }
+
+  get isEmpty(): boolean {
+    return this.flights.length === 0
+  }
+
+  get hasCapacity(): boolean {
+    return this.flights.length < inFlightMax && this.bytesInFlight < bytesInFlightMax
+  }
+
+  /**
+   * Prepares a new `speculation`, the temporary transaction in which the leader executes further commands. Those must
+   * see the runs in flight. So this repeats the runs' writes in it, and notes their calls and timers in `uncommitted`.
+   * The chain breaks if that shows that the members will not apply one of the runs.
+   */
+  replay(speculation: Speculation, uncommitted: Uncommitted): void {
+    this.isBroken = !this.replayFlights(speculation, uncommitted)
+  }
+
+  private replayFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
+    for (const { operation, hasLanded } of this.flights) {
+      // The other type, `repeat`, only asks for the outcome of an earlier call, and has no writes.
+      if (hasLanded || operation.type !== 'run') continue
+      if (!speculation.follow(operation)) return false
+      uncommitted.add(operation)
+    }
+    return true
+  }
+
+  propose(job: Job, operation: JobOperation): void {
+    const flight = new Flight(this, job, operation)
+
+    this.flights.push(flight)
+    // `sendAccepted` proposes the operation even while the member is closing, and returns its encoded size.
+    flight.bytes = this.parts.member.sendAccepted(operation, flight)
+    this.bytesInFlight += flight.bytes
+  }
+
+  /** Called directly after the flight's operation was applied, so the state still shows its effect. */
+  applied(flight: Flight): void {
+    const { job, operation } = flight
+    const { state } = this.parts.machine
+
+    const isVoid = isVoidAfterApplying(operation, state)
+    if (isVoid) this.voided.push(job)
+    else job.applied()
+
+    if (isVoid) this.isBroken = true
+    this.land(flight)
+  }
+
+  failed(flight: Flight, failure: Failure): void {
+    flight.job.dropped(failure)
+    this.isBroken = true
+    this.land(flight)
+  }
+
+  private land(flight: Flight): void {
+    assert(!flight.hasLanded, 'an operation gets one response')
+    flight.hasLanded = true
+    this.bytesInFlight -= flight.bytes
+    while (this.flights.first?.hasLanded === true) this.flights.shift()
+
+    if (this.flights.length === 0 && this.isBroken) this.startNewChain()
+    this.parts.landed()
+  }
+
+  private startNewChain(): void {
+    this.parts.restart(this.voided)
+    this.voided = []
+    this.isBroken = false
+  }
+
+  /** Gives up the jobs that are in flight or wait to start again. */
+  dropAll(reason: Failure): void {
+    for (const flight of this.flights) if (!flight.hasLanded) flight.job.dropped(reason)
+    for (const job of this.voided.splice(0)) job.dropped(reason)
+  }
+}
+
+// With `execution: 'leader'`, only the leader executes commands, and the log carries each command's writes as a _run_.
+// Those writes are right only for the state from which they were computed. So each run leaves a unique number on the
+// state, its _stamp_, and names the stamp that it expects to find there. A run that finds another stamp is _void_, and
+// has no effect.
+//
+// For example, a leader computes run 8 on top of run 7, but run 7 is never committed. Run 8 then finds the stamp 6
+// instead of 7, and is void.
+
+/** Whether an operation that has just been applied has had no effect. `state` is the state right after it. */
+function isVoidAfterApplying(operation: JobOperation, state: ReplicatedMachine['state']): boolean {
+  // The leader sends a `repeat` instead of a run for a call that it believes has run before, to get the stored outcome.
+  // If the call is new to the state after all, there is no such outcome.
+  if (operation.type === 'repeat') return state.isNew(operation.command)
+
+  // A run leaves its stamp on the state, unless it has found the wrong stamp there or its writes have failed.
+  return state.stamp !== operation.stamp
+}
+
+/**
+ * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which the stamps of one process count up.
+ *
+ * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
+ * count. They also leave 2⁵¹ safe integers above them, which would take a process centuries to use up.
+ */
+function firstStampFrom(seed: string): number {
+  // 13 hexadecimal digits are 52 bits.
+  const random52Bits = Number.parseInt(sha256(encodeUtf8(seed)).slice(0, 13), 16)
+  return 2 ** 52 + Math.floor(random52Bits / 2)
 }

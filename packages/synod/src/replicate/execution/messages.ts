@@ -8,7 +8,6 @@
 import { Malformed, Reader, Rejected, type Term, type Writer } from '../../core/index.ts'
 import { readCommand, readTexts, writeCommand, writeTexts, type CommandOperation } from '../../machine/index.ts'
 import { readFailure, writeFailure } from '../clients/failures.ts'
-import type { FieldUse } from './field-use.ts'
 
 /** A batch of commands that a member sends to the leader. */
 export interface Requests {
@@ -45,6 +44,14 @@ export interface Request {
    * Undefined if the sender's code does not declare the command.
    */
   readonly use: FieldUse | undefined
+}
+
+/** What a member's code does with the fields of a command's input. */
+export interface FieldUse {
+  /** The paths of the fields that the schema removes. Array indexes are left out: `items[3].note` is `items.note`. */
+  readonly dropped: readonly string[]
+  /** The names of the remaining fields that the source of the command's function mentions. */
+  readonly named: readonly string[]
 }
 
 /**
