@@ -6,7 +6,6 @@ import { Comparison } from './agreement/comparison.ts'
 import { Hints } from './agreement/hints.ts'
 import type { Quarantine } from './agreement/quarantine.ts'
 import { Rejections } from './agreement/rejections.ts'
-import { Reporter } from './agreement/reporter.ts'
 import { assembleMember } from './wiring/assemble-member.ts'
 import { KeyRetention } from './calls/key-retention.ts'
 import { Proposer } from './calls/proposer.ts'
@@ -42,8 +41,8 @@ const defaultEffectTimeoutMs = 300_000
 
 /**
  * A member with a user's state machine, and all the parts that work beside it, for production and simulation alike.
- * This class only builds and connects the parts. They wake each other through `signals`, and `state` says what they may
- * do.
+ * This class only builds and connects the parts. They call each other, or wake each other through `signals`, and
+ * `state` says what they may do.
  *
  * The caller opens `member`, and reports its end in up to three steps:
  *
@@ -81,7 +80,7 @@ export class Replica {
   /** Moves `state` from one value to the next. */
   readonly transitions: Transitions
   /** Serves `execution: 'leader'`. Undefined if the machine declares no `commands`, or the engine is Byzantine. */
-  private readonly onLeader: OnLeader | undefined
+  readonly onLeader: OnLeader | undefined
   private readonly end = withResolvers<Halt | undefined>()
   private haltReason: Halt | undefined
   /** Resolves after `stopped`: with the reason for the halt, or with undefined if the member was closed. */
@@ -95,25 +94,19 @@ export class Replica {
     const { state, signals } = this
     this.parts = parts
 
-    // The member, and what runs inside it. When a command throws, the members vote on whether to reject it, and `guard`
-    // counts those votes.
-    //
-    // A graceful stop waits for the calls that were forwarded to the leader. `onLeader` tracks them, and is built
-    // further down, so the member gets a function that looks it up later.
-    const hasForwardedCalls = (): boolean => this.onLeader?.hasCalls === true
-    const { quarantine, guard, machine, member } = assembleMember(parts, { signals, state, hasForwardedCalls })
+    // The member, and what runs inside it.
+    const { quarantine, guard, machine, member } = assembleMember(parts, this)
     this.quarantine = quarantine
     this.machine = machine
     this.member = member
-    this.local = new LocalMember(member, machine.state, host, signals, state)
     watchMember(member, signals)
+    const catchUp = new CatchUp(member, signals)
+    this.local = new LocalMember(member, machine.state, host, signals, state, catchUp)
 
     // What nearly every part needs. The parts see the member through `local`, and most need only the machine's state.
     const shared: SharedParts = { member: this.local, machine: machine.state, signals, log }
 
-    // The parts for time and upgrades. `catchUp` notices when the member has applied everything that was committed
-    // before its start.
-    const catchUp = new CatchUp(member, signals)
+    // The parts for time and upgrades.
     const clock = new ClusterClock({ ...shared, host })
     const keyRetention = keyRetentionOf(parts)
     const { levelRaiser, versionSwitch } = buildUpgradeParts(parts, shared, clock)
@@ -121,13 +114,11 @@ export class Replica {
     this.levelRaiser = levelRaiser
     this.versionSwitch = versionSwitch
 
-    // The parts that check that all members agree. `rejections` sends the guard's votes. `reporter` puts checksums of
-    // this member's state into the log, `comparison` compares them, and `hints` suggests the cause of a difference.
+    // The parts that check that all members agree.
     const hints = new Hints({ ...shared, code, runtime: host.runtime, isByzantine })
     const rejections = new Rejections({ ...shared, guard })
     const agreement = { ...shared, machine, guard, quarantine, state }
-    const reporter = new Reporter(agreement)
-    const comparison = new Comparison({ ...agreement, catchUp, reporter, hints, faultModel })
+    const comparison = new Comparison({ ...agreement, catchUp, hints, faultModel })
     this.comparison = comparison
 
     const transitions = new Transitions({ ...shared, state, catchUp, comparison, levelRaiser, versionSwitch })

@@ -12,7 +12,7 @@ import type { Hints } from './hints.ts'
 import { LoggedReports } from './logged-reports.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 import type { Quarantine } from './quarantine.ts'
-import type { ComputedReport, Reporter } from './reporter.ts'
+import { Reporter, type ComputedReport } from './reporter.ts'
 import { ServingGate } from './serving-gate.ts'
 import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Tally } from './tally.ts'
 
@@ -20,7 +20,7 @@ interface ComparisonParts {
   /** Code that gives the member work runs inside `member.enter`. An `alarm` runs its function later. */
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'enter' | 'submit'
+    'self' | 'status' | 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'enter' | 'read' | 'submit'
   >
   /** `machine.state.commands` counts the applied commands, and `machine.state.schedule.reports` has the reports. */
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests' | 'hasSaved' | 'requestSnapshot'>
@@ -31,7 +31,6 @@ interface ComparisonParts {
    * calls because it is disputed or being repaired (`doubt`).
    */
   readonly quarantine: Quarantine
-  readonly reporter: Reporter
   /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
   /** Describes the likely causes of a divergence. */
@@ -70,7 +69,7 @@ export class Comparison {
   sharedCommands = 0
   /** When a majority last confirmed this member's state. */
   sharedAt: number | undefined
-  private readonly parts: ComparisonParts
+  private readonly parts: ComparisonParts & { readonly reporter: Reporter }
   private readonly reports: LoggedReports
   /**
    * Asks for comparisons, with a pause before each, until the current state is _settled_: a majority has reported on
@@ -85,8 +84,9 @@ export class Comparison {
   /** When the state was first found to be likely, which begins the wait for objections. */
   private likelySince: number | undefined
 
-  constructor(parts: ComparisonParts) {
-    const { member, machine, reporter, state, signals } = parts
+  constructor(givenParts: ComparisonParts) {
+    const { member, machine, state, signals } = givenParts
+    const parts = { ...givenParts, reporter: new Reporter(givenParts, this) }
     this.parts = parts
     this.reports = new LoggedReports(member, machine.state, signals)
     this.requests = new ComparisonRequests(parts)
@@ -107,26 +107,10 @@ export class Comparison {
       signals.replaced.on(() => this.onSnapshotInstalled())
     })
 
-    // A command has had another outcome here than before a restart, or than on the majority.
-    signals.contradicted.on(({ message, isSaved }) => this.divergedHalt.haltForWrongOutcome(message, isSaved))
     signals.replayDiffered.on((index) => this.onReplayDiffered(index))
     signals.statusChanged.on(this.judgeAlarm.soon)
     signals.progressed.on(() => this.requests.checkSoon())
     state.changed.on(() => this.onStateChanged())
-
-    reporter.computed.on(() => {
-      // A comparison has just taken place, whoever asked for it.
-      this.requests.restartPause()
-      this.judge()
-    })
-    // Only a comparison after this index can open the gate, so that old ones in a replayed log do not count.
-    reporter.caughtUp.on((index) => this.gate.caughtUp(index))
-    // This member's report may not have reached the log. Ask again, even if this member needs no further comparison,
-    // because two peers that differ may wait for its report.
-    reporter.lost.on(() => {
-      this.requests.markUnsettled()
-      this.requests.checkSoon()
-    })
   }
 
   /** The state that the replica must stay in until a majority confirms its data, or undefined if it may serve. */
@@ -152,6 +136,31 @@ export class Comparison {
   }
 
   // Events
+
+  digestComputed(): void {
+    // A comparison has just taken place, whoever asked for it.
+    this.requests.restartPause()
+    this.judge()
+  }
+
+  /** Only a comparison after this index can open the gate, so that old ones in a replayed log do not count. */
+  caughtUp(index: Index): void {
+    this.gate.caughtUp(index)
+  }
+
+  /** Asks again, even if this member needs no further comparison: two peers that differ may wait for its report. */
+  reportLost(): void {
+    this.requests.markUnsettled()
+    this.requests.checkSoon()
+  }
+
+  /**
+   * Called when a command has had another outcome here than before a restart, or than on the majority. `isSaved` says
+   * that the saved state already includes this outcome, so a restart cannot help.
+   */
+  contradicted(message: string, isSaved: boolean): void {
+    this.divergedHalt.haltForWrongOutcome(message, isSaved)
+  }
 
   private onEntriesApplied(): void {
     if (this.parts.machine.state.schedule.reports !== this.lastJudgedReports) {

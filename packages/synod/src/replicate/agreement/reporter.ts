@@ -2,7 +2,7 @@ import { isError, messageOf, type Halt, type Index } from '../../core/index.ts'
 import { StorageFailure, type CountedDigest, type ReplicatedMachine } from '../../machine/index.ts'
 import type { Alarm } from '../base/alarm.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { Signal, type Signals } from '../base/signals.ts'
+import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { OwnReport } from './tally.ts'
@@ -15,6 +15,16 @@ interface ReporterParts {
   readonly quarantine: Pick<Quarantine, 'doubt' | 'isCopy' | 'halt'>
   readonly state: Pick<ReplicaState, 'allows'>
   readonly signals: Signals
+}
+
+/** Implemented by the `Comparison`, which owns the reporter. */
+interface ReporterOwner {
+  /** Called when `own` has a new digest. */
+  digestComputed(): void
+  /** Called with the index that the member had applied when a linearizable read completed. */
+  caughtUp(index: Index): void
+  /** Called if a report may not have reached the log. */
+  reportLost(): void
 }
 
 /** A digest, with the flags `isCopy` and `isDisputed` that `compute` adds. */
@@ -36,19 +46,15 @@ const urgentSteps = 32
 export class Reporter {
   /** The newest digest that this process has computed. */
   own: ComputedReport | undefined
-  /** Emitted when `own` has a new digest. */
-  readonly computed: Signal = new Signal()
-  /** Emitted with the index that the member had applied when a linearizable read completed. */
-  readonly caughtUp: Signal<Index> = new Signal()
-  /** Emitted if a report may not have reached the log. */
-  readonly lost: Signal = new Signal()
   private readonly parts: ReporterParts
+  private readonly owner: ReporterOwner
   /** Calls `compute` when the next step is due. */
   private readonly alarm: Alarm
   private wasUrgent = false
 
-  constructor(parts: ReporterParts) {
+  constructor(parts: ReporterParts, owner: ReporterOwner) {
     this.parts = parts
+    this.owner = owner
     this.alarm = parts.member.alarm(() => this.compute())
     parts.signals.applied.on(() => this.schedule())
   }
@@ -94,7 +100,7 @@ export class Reporter {
     const isDisputed = quarantine.doubt === 'disputed'
     this.own = { ...digest, isCopy, isDisputed }
     void this.catchUpAndReport(this.own)
-    this.computed.emit()
+    this.owner.digestComputed()
   }
 
   /** Returns the digest if these steps complete it. Halts the member if the state cannot be read. */
@@ -118,7 +124,7 @@ export class Reporter {
     const read = await member.read(() => member.applied)
     if (isError(read)) return false
 
-    this.caughtUp.emit(read.state)
+    this.owner.caughtUp(read.state)
     return true
   }
 
@@ -128,7 +134,7 @@ export class Reporter {
     // catches up first.
     const hasCaughtUp = await this.catchUp()
     const isLogged = hasCaughtUp ? await this.submitReport(report) : false
-    if (!isLogged) this.lost.emit()
+    if (!isLogged) this.owner.reportLost()
   }
 
   /**

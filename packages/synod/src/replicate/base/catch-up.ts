@@ -1,19 +1,19 @@
 import type { Index } from '../../core/index.ts'
-import type { MachineMember } from './local-member.ts'
+import type { Member } from '../../member/index.ts'
 import type { Signals } from './signals.ts'
 
 /**
  * Notices when a member that has just started has caught up: it has applied everything that was committed before its
  * start. Either of two things proves that:
  *
- * - A read or an operation of this member has completed, which the signal `completed` reports.
+ * - A read or an operation of this member has completed. `LocalMember` then calls `markCaughtUp`.
  * - A quorum has confirmed a commit index since the start, and the member has applied the log up to there.
  *
  * This class then emits `progressed`, so that the replica reviews whether it can begin to serve calls.
  */
 export class CatchUp {
   isComplete = false
-  private readonly member: Pick<MachineMember, 'reads' | 'applied'>
+  private readonly member: Pick<Member<unknown, unknown, unknown>, 'reads' | 'applied'>
   private readonly signals: Signals
   /** The first commit index that a quorum has confirmed. */
   private target: Index | undefined
@@ -23,7 +23,6 @@ export class CatchUp {
     this.signals = signals
 
     signals.ticked.on(() => this.followHealthCheck())
-    signals.completed.on(() => this.markCaughtUp())
   }
 
   /**
@@ -39,7 +38,7 @@ export class CatchUp {
     if (this.target !== undefined && this.member.applied >= this.target) this.markCaughtUp()
   }
 
-  private markCaughtUp(): void {
+  markCaughtUp(): void {
     if (this.isComplete) return
     this.isComplete = true
     this.signals.progressed.emit()

@@ -1,9 +1,10 @@
 import { membersOf, Rejected, Unknown } from '../../core/index.ts'
-import type { EngineStatus, Failure, Index, MembershipChange, NodeId } from '../../core/index.ts'
+import type { EngineStatus, Failure, Halt, Index, MembershipChange, NodeId } from '../../core/index.ts'
 import type { MachineContext, MachineState, Operation, Outcome } from '../../machine/index.ts'
 import { isHealthy } from '../../member/index.ts'
 import type { Member, MemberDescription, MembershipChanged } from '../../member/index.ts'
 import { Alarm } from './alarm.ts'
+import type { CatchUp } from './catch-up.ts'
 import type { MemberHost } from './member-host.ts'
 import { nameIn } from './names.ts'
 import { OperationEncoder } from './operation-encoder.ts'
@@ -49,8 +50,7 @@ export class LocalMember {
   /** Its `rules` say which features the cluster has turned on, and therefore how an operation may be encoded. */
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
-  /** The events through which the parts of a _replica_ (this member and all that works beside it) wake each other. */
-  private readonly signals: Signals
+  private readonly catchUp: Pick<CatchUp, 'markCaughtUp'>
   /** A _call_ is a request to the member whose promise has not settled yet. This has each call's `settle` function. */
   private readonly calls = new Set<(failure: Failure) => void>()
   private readonly waits: Waits
@@ -64,11 +64,12 @@ export class LocalMember {
     host: MemberHost,
     signals: Signals,
     state: ReplicaState,
+    catchUp: LocalMember['catchUp'],
   ) {
     this.member = member
     this.machine = machine
     this.host = host
-    this.signals = signals
+    this.catchUp = catchUp
     this.self = member.options.self
     this.electionTimeout = member.options.electionTimeout
     this.enter = host.enter
@@ -149,14 +150,14 @@ export class LocalMember {
   }
 
   // The member responds to a request by calling one callback of its _context_: `applied` for an operation, `readable`
-  // for a read, or `failed`. Either success shows that the member has caught up, which the signal `completed` reports.
+  // for a read, or `failed`. Either success shows that the member has caught up.
 
   /** Proposes an operation, and waits until this member has applied it. */
   async submit(operation: Operation): Promise<Applied | Failure> {
     return this.call<Applied>((settle) => {
       this.send(operation, {
         applied: (outcome, session) => {
-          this.signals.completed.emit()
+          this.catchUp.markCaughtUp()
           settle({ outcome, session })
         },
         readable: nothing,
@@ -198,8 +199,8 @@ export class LocalMember {
   }
 
   /**
-   * Makes the member run a tick soon. Just before it proposes that tick's operations, it emits the signal `proposing`,
-   * whose listeners may submit more. Call it inside `enter`.
+   * Makes the member run a tick soon. Just before it proposes that tick's operations, it calls `OnLeader.endTick`,
+   * which may submit more. Call it inside `enter`.
    */
   requestTick(): void {
     this.member.scheduleFlush()
@@ -218,7 +219,7 @@ export class LocalMember {
       this.member.read({
         applied: nothing,
         readable: () => {
-          this.signals.completed.emit()
+          this.catchUp.markCaughtUp()
           settle({ state: select() })
         },
         failed: settle,
@@ -258,6 +259,11 @@ export class LocalMember {
   /** Whether no call is in flight, and nobody is in `waitFor`. */
   get isIdle(): boolean {
     return this.calls.size === 0 && this.waits.isEmpty
+  }
+
+  /** Makes the member stop by itself. Call it inside `enter`. */
+  halt(reason: Halt): void {
+    this.member.halt(reason)
   }
 
   // Stopping, in two steps

@@ -33,7 +33,7 @@ interface ExecutorParts {
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly state: ReplicaState
   readonly signals: Signals
-  readonly pauses: Pick<Pauses, 'request' | 'began'>
+  readonly pauses: Pick<Pauses, 'request'>
   readonly slowCommands: SlowCommands
 }
 
@@ -83,10 +83,8 @@ export class Executor {
     this.id = firstStampFrom(host.seed())
     this.lastStamp = this.id
 
-    // Jobs may be waiting for the member to become ready, for a change of leadership, for a check of the clock, or
-    // for the followers to accept a pause.
-    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked, parts.pauses.began])
-      signal.on(this.checkWaitingSoon)
+    // Jobs may be waiting for the member to become ready, for a change of leadership, or for a check of the clock.
+    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.checkWaitingSoon)
     state.changed.on(() => {
       if (state.name === 'stopped') queueMicrotask(() => this.end())
     })
@@ -104,7 +102,7 @@ export class Executor {
   // 2. The alarm calls `requestTurn`, which sets `isTurnDue` and asks the member for a tick.
   // 3. At the end of that tick, the member calls `endTick`, which calls `takeTurn`.
 
-  private readonly checkWaitingSoon = (): void => {
+  readonly checkWaitingSoon = (): void => {
     if (this.waiting.length > 0) this.alarm.soon()
   }
 

@@ -19,7 +19,7 @@ interface ForwarderParts {
   >
   readonly machine: Pick<MachineState, 'rules'>
   readonly handlers: Handlers
-  readonly intake: Pick<Intake, 'accept' | 'ownCallRefused'>
+  readonly intake: Pick<Intake, 'accept'>
   readonly signals: Signals
   readonly commandTimeLimit: number
 }
@@ -58,7 +58,7 @@ export class Forwarder {
   private isReviewScheduled = false
 
   constructor(parts: ForwarderParts) {
-    const { member, intake, signals } = parts
+    const { member, signals } = parts
     this.member = member
     this.commandTimeLimit = parts.commandTimeLimit
     // Code that gives the member work must run as one of the member's events, which `enter` arranges.
@@ -68,9 +68,6 @@ export class Forwarder {
       fail: (call, reason) => this.fail(call, reason),
     })
 
-    signals.concluded.on(({ call, outcome }) => this.concluded(call, outcome))
-    // When this member is the leader, its own intake refuses a call through this signal.
-    intake.ownCallRefused.on((refusal) => this.refused(refusal))
     signals.statusChanged.on(() => this.followLeader())
     // A snapshot has replaced the state, so this member may have skipped the log entries with its calls' outcomes.
     // Sending the calls again makes the leader repeat those outcomes.
@@ -118,7 +115,7 @@ export class Forwarder {
   // Responses
 
   /** Called when the log has decided a call. `outcome` is undefined if the call came after its session had expired. */
-  private concluded(identity: CallIdentity, outcome: Outcome | undefined): void {
+  concluded(identity: CallIdentity, outcome: Outcome | undefined): void {
     const call = this.calls.get(identity)
     if (call === undefined) return
 

@@ -2,7 +2,7 @@ import { isInstance, Rejected, Writer, type Failure, type NodeId, type Term } fr
 import type { CallIdentity, CommandOperation, Handlers } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import { nameIn } from '../base/names.ts'
-import { Signal, type Signals } from '../base/signals.ts'
+import type { Signals } from '../base/signals.ts'
 import { tooSlow } from './abandonment.ts'
 import { CallMap } from './call-map.ts'
 import { checkedCommand, type CheckContext } from './code-check.ts'
@@ -15,6 +15,8 @@ interface IntakeParts {
   /** The commands that the leader's code declares. */
   readonly handlers: Handlers
   readonly executor: Pick<Executor, 'add'>
+  /** Gives this member's forwarder the refusal of one of its calls, which needs no message. */
+  readonly refuseOwn: (refusal: Refusal) => void
   readonly signals: Signals
   readonly commandTimeLimit: number
 }
@@ -35,8 +37,6 @@ interface IntakeParts {
  * - Its number must be higher than all that have arrived from its sender in that term.
  */
 export class Intake implements CallOwner {
-  /** Delivers the refusals of the leader's own calls, which need no message. */
-  readonly ownCallRefused: Signal<Refusal> = new Signal()
   readonly commandTimeLimit: number
   readonly overruns: Overruns
   private readonly parts: IntakeParts
@@ -137,7 +137,7 @@ export class Intake implements CallOwner {
     const { member } = this.parts
     const { session, sequence } = command
     const refusal: Refusal = { type: 'refusal', session, sequence, attempt: attemptNumber, reason }
-    if (origin === member.self) return this.ownCallRefused.emit(refusal)
+    if (origin === member.self) return this.parts.refuseOwn(refusal)
 
     const { out } = this
     out.reset()

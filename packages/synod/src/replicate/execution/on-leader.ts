@@ -1,5 +1,5 @@
 import { Malformed, type Logger, type NodeId } from '../../core/index.ts'
-import type { CommandOperation, Handlers, ReplicatedMachine } from '../../machine/index.ts'
+import type { CallIdentity, CommandOperation, Handlers, Outcome, ReplicatedMachine } from '../../machine/index.ts'
 import type { ClusterClock } from '../base/cluster-clock.ts'
 import type { LocalMember } from '../base/local-member.ts'
 import type { MemberHost } from '../base/member-host.ts'
@@ -44,30 +44,22 @@ export class OnLeader implements Execution {
   private readonly log: Logger
   private readonly intake: Intake
   private readonly forwarder: Forwarder
+  private readonly executor: Executor
   private readonly timerJobs: TimerJobs
   private readonly pauses: Pauses
 
   constructor(parts: OnLeaderParts) {
-    const pauses = new Pauses(parts)
+    const pauses = new Pauses({ ...parts, began: () => this.executor.checkWaitingSoon() })
     const slowCommands = new SlowCommands({ ...parts, machine: parts.machine.state, pauses })
     const executor = new Executor({ ...parts, pauses, slowCommands })
-    const intake = new Intake({ ...parts, executor })
+    const intake = new Intake({ ...parts, executor, refuseOwn: (refusal) => this.forwarder.refused(refusal) })
 
     this.log = parts.log
     this.pauses = pauses
     this.intake = intake
+    this.executor = executor
     this.forwarder = new Forwarder({ ...parts, machine: parts.machine.state, intake })
     this.timerJobs = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
-
-    // `signals` are the member's internal events. `received` is emitted for a message from a peer.
-    parts.signals.received.on(({ from, bytes }) => this.received(from, bytes))
-
-    // `proposing` is emitted just before the member proposes the operations that it has collected. The forwarder goes
-    // first, so that a leader's own commands reach the executor in time.
-    parts.signals.proposing.on(() => {
-      this.forwarder.sendWaiting()
-      executor.endTick()
-    })
   }
 
   /** Whether a caller on this member still waits for the outcome of a command. */
@@ -91,7 +83,20 @@ export class OnLeader implements Execution {
     return this.timerJobs.fire(count)
   }
 
-  private received(from: NodeId, bytes: Uint8Array): void {
+  /** Called just before the member proposes the operations that it has collected in a tick. */
+  endTick(): void {
+    // The forwarder goes first, so that a leader's own commands reach the executor in time.
+    this.forwarder.sendWaiting()
+    this.executor.endTick()
+  }
+
+  /** Called when the machine has applied the run or the `repeat` of a call, whichever member has made that call. */
+  concluded(call: CallIdentity, outcome: Outcome | undefined): void {
+    this.forwarder.concluded(call, outcome)
+  }
+
+  /** Handles a message from a peer's replica. The bytes are valid only during the call. */
+  received(from: NodeId, bytes: Uint8Array): void {
     try {
       this.dispatch(from, readMessage(bytes))
     } catch (error) {

@@ -1,6 +1,5 @@
 import { voteResult, Writer, type NodeId, type Term } from '../../core/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
-import { Signal } from '../base/signals.ts'
 import { writePause, writePauseAccepted, type Pause, type PauseAccepted } from './messages.ts'
 
 interface PausesParts {
@@ -10,6 +9,8 @@ interface PausesParts {
   >
   /** How long a command may take, in milliseconds. */
   readonly commandTimeLimit: number
+  /** Called when a quorum has accepted this leader's pause, so that the executor may go on. */
+  readonly began: () => void
 }
 
 /** A pause that this member has announced as the leader, and has not ended. */
@@ -32,9 +33,8 @@ interface OwnPause {
  * its methods inside `member.enter`.
  */
 export class Pauses {
-  /** Emitted when a quorum has accepted this leader's pause. */
-  readonly began: Signal = new Signal()
   private readonly member: PausesParts['member']
+  private readonly began: () => void
   /** How long the followers are asked to wait. The extra election timeout covers the messages' time in transit. */
   private readonly duration: number
   /** The buffer in which messages are encoded. */
@@ -46,8 +46,9 @@ export class Pauses {
   /** The newest announcement that this member has followed. */
   private followed: Pick<Pause, 'term' | 'id'> | undefined
 
-  constructor({ member, commandTimeLimit }: PausesParts) {
+  constructor({ member, commandTimeLimit, began }: PausesParts) {
     this.member = member
+    this.began = began
     this.duration = Math.min(Math.ceil(commandTimeLimit + member.electionTimeout), Number.MAX_SAFE_INTEGER)
   }
 
@@ -125,7 +126,7 @@ export class Pauses {
   private begin(pause: OwnPause): void {
     pause.beganAt = this.member.now()
     if (this.member.status.leading) this.member.expectSilence(this.duration)
-    this.began.emit()
+    this.began()
   }
 
   private broadcast(pause: Omit<Pause, 'type'>): void {

@@ -128,7 +128,7 @@ test('a call with several attempts ends as unknown if its session has expired', 
 
   // Member a sends a second attempt. Then it applies the call without an outcome, which means an expired session.
   await time.runUntil(electionTimeout)
-  a.signals.concluded.emit({ call: command, outcome: undefined })
+  a.forwarder.concluded(command, undefined)
 
   expect(responses).toMatchObject([{ name: 'Unknown', detail: { code: 'forgotten' } }])
 })

@@ -76,9 +76,6 @@ export class Timers {
     signals.healthChanged.on(() => {
       if (machine.system.timers.waiting.size > 0) this.alarm.soon()
     })
-    signals.timerDropped.on((name) => {
-      this.parts.log.error('too many timers have failed, so the oldest failure was dropped', { name })
-    })
     signals.timerRejected.on(({ name, command, error }) => this.reportRejection(name, command, error))
   }
 

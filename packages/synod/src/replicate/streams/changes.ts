@@ -34,11 +34,7 @@ export class Changes {
     this.parts = parts
 
     const { state, signals } = parts
-    // A command or a snapshot has changed the machine's state.
-    signals.changed.on(() => this.publishOrSkip())
-
-    // Any of these may complete step 1 or 2: the member has read its directory, its status (such as its leader) has
-    // changed, or it has entered another stage of its life.
+    // Any of these may complete step 1 or 2.
     signals.opened.on(() => this.catchUpReaders())
     signals.statusChanged.on(() => this.catchUpReaders())
     state.changed.on(() => this.catchUpReaders())
@@ -64,7 +60,7 @@ export class Changes {
   private readonly machineState = (): unknown => this.parts.machine.storage.state
 
   /** Called after each change of the machine's state. The feed remembers which readers have missed a skipped state. */
-  private publishOrSkip(): void {
+  publishOrSkip(): void {
     if (this.isCurrent) this.feed.add(this.machineState())
     else this.feed.skip()
   }

@@ -60,11 +60,15 @@ export class Subscriptions {
     this.waits = new SubscriberWaits(parts.host)
 
     const { state, signals } = parts
-    // The position changes when a command emits events, and when a snapshot replaces the state.
-    signals.emitted.on(() => this.waits.recheck())
+    // A snapshot may bring new events.
     signals.replaced.on(() => this.waits.recheck())
     signals.opened.on(() => this.stateChanged())
     state.changed.on(() => this.stateChanged())
+  }
+
+  /** Called when a command has emitted events. */
+  eventsEmitted(): void {
+    this.waits.recheck()
   }
 
   /**

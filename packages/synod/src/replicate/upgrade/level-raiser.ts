@@ -82,8 +82,6 @@ export class LevelRaiser {
     const { signals } = parts
     signals.statusChanged.on(this.alarm.soon)
     signals.healthChanged.on(this.alarm.soon)
-    signals.raised.on((level) => this.announceRaise(level))
-    signals.inputsUsed.on(() => this.warnOfClockOrRandom())
   }
 
   /** Whether the cluster has the highest level of this release. */
@@ -219,7 +217,8 @@ export class LevelRaiser {
     return undefined
   }
 
-  private announceRaise(level: number): void {
+  /** Called when the machine has applied a raise. */
+  announceRaise(level: number): void {
     const { machine, signals } = this.parts
     // A new cluster raises its level too, but that is not an upgrade.
     if (!machine.isUnused) this.logRaise(level)
@@ -250,7 +249,7 @@ export class LevelRaiser {
    * release of level 0 does not, so going back to it may be unsafe. That is only a warning, because programs written
    * for that release may read the clock just for their logs.
    */
-  private warnOfClockOrRandom(): void {
+  warnOfClockOrRandom(): void {
     if (this.hasWarnedOfClockOrRandom || this.parts.machine.level > 0) return
 
     this.hasWarnedOfClockOrRandom = true

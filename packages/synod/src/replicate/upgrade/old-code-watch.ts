@@ -9,7 +9,7 @@ import { supportersOf } from './versions.ts'
 interface OldCodeWatchParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'now' | 'alarm' | 'enter' | 'read' | 'electionTimeout' | 'isUnreachable'
+    'self' | 'status' | 'now' | 'alarm' | 'enter' | 'halt' | 'read' | 'electionTimeout' | 'isUnreachable'
   >
   /** The user's state machine, as this member was started with it. */
   readonly code: MachineCode
@@ -84,7 +84,7 @@ export class OldCodeWatch {
   }
 
   private async confirmAndStop(): Promise<void> {
-    const { member, machine, code, signals } = this.parts
+    const { member, machine, code } = this.parts
 
     // A member that lags has an outdated membership, so list the peers again after a linearizable read has let it catch
     // up. The read returns that list as its `state`.
@@ -96,9 +96,8 @@ export class OldCodeWatch {
     const confirmedPeers = read.state
     if (confirmedPeers.length === 0) return this.alarm.after(retryMs)
 
-    // The signal `failed` stops the member. It must be emitted during one of the member's events, which `enter` begins.
     const peerNames = confirmedPeers.map(nameIn)
     const message = code.besideOldCode(machine.version, peerNames)
-    member.enter(() => signals.failed.emit({ code: 'incompatible', message }))
+    member.enter(() => member.halt({ code: 'incompatible', message }))
   }
 }

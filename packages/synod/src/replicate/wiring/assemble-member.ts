@@ -3,13 +3,13 @@
  * layer around it that adds the features of `replicate()`.
  *
  * This file also builds the parts that run _inside_ the member, such as the state machine. The member calls those while
- * it handles an event, and they must not call it back. They report to the rest of the replica by emitting `Signals`.
+ * it handles an event, and they must not call it back. They call the replica's other parts, or emit `Signals`.
  *
  * @module
  */
 import { engines, memberPartsOf } from '../../assembly/index.ts'
-import { isByzantineEngine } from '../../core/index.ts'
-import { hashOf, notesIn, ReplicatedMachine, type MachineObserver } from '../../machine/index.ts'
+import type { Halt } from '../../core/index.ts'
+import { hashOf, ReplicatedMachine, type MachineObserver } from '../../machine/index.ts'
 import { Member } from '../../member/index.ts'
 import { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import { Quarantine } from '../agreement/quarantine.ts'
@@ -19,7 +19,6 @@ import { operationBytesFor } from '../calls/command-size.ts'
 import type { MachineMember } from '../base/local-member.ts'
 import { hooksOf, type InnerParts, type OuterParts } from './member-hooks.ts'
 import type { ReplicaParts } from '../replica-parts.ts'
-import type { Signals } from '../base/signals.ts'
 
 /**
  * The member rejects an operation if this many are in flight. The limit is meant never to be reached: at most 5,000
@@ -31,35 +30,28 @@ export interface AssembledMember extends InnerParts {
   readonly member: MachineMember
 }
 
-/**
- * Builds the member without opening it. It does open the machine's storage, and throws if the initial state is invalid.
- *
- * `parts` is what the process or the simulation supplies: the settings, the user's `code`, and the `ports` to the disk
- * and the network. `outer` is what the member needs of the replica around it.
- */
+/** Builds the member without opening it. It does open the machine's storage, and throws if its state is invalid. */
 export function assembleMember(parts: ReplicaParts, outer: OuterParts): AssembledMember {
   const { signals } = outer
   const { settings, ports, code } = parts
   const engine = engines[parts.engine]
   const { isByzantine } = engine.faultModel
 
-  // The quarantine remembers across restarts that this member's state is wrong, or may be.
-  const quarantine = new Quarantine(ports, (reason) => signals.failed.emit(reason))
-  // The guard checks that a command is applied on every member, or rejected on every member. If one throws, the members
-  // vote on its outcome, and a member that the vote contradicts halts.
+  // The callbacks here use `member` only later, when it has been assigned.
+  const halt = (reason: Halt): void => member.halt(reason)
+  const quarantine = new Quarantine(ports, halt)
   const guard = new OutcomeGuard({
     self: settings.self,
     ports,
     isByzantine,
-    // A checksum of the source of each version of the machine.
     code: code.sums,
-    halt: (reason) => signals.failed.emit(reason),
-    contradicted: (message, isSaved) => signals.contradicted.emit({ message, isSaved }),
+    halt,
+    contradicted: (message, isSaved) => outer.comparison.contradicted(message, isSaved),
     votesChanged: () => signals.votesChanged.emit(),
   })
-  // Under PBFT, the filter makes the machine skip the entries that their proposer had no right to propose.
   const filter = isByzantine ? new ByzantineFilter() : undefined
-  const machine = createMachine(parts, signals, { quarantine, guard }, filter)
+  const machine = createMachine(parts, outer, { quarantine, guard, filter })
+  const inner = { quarantine, guard, filter, machine }
 
   const member: MachineMember = new Member(
     memberPartsOf({
@@ -72,28 +64,19 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
         acknowledgesFirst: !isByzantine,
         proposals: { ...settings.proposals, operations: operationsMax, operationBytes: operationBytesFor(isByzantine) },
       },
-      // The hooks are the member's callbacks. They ask for the term only later, when `member` has been assigned.
-      hooks: hooksOf(parts, outer, { quarantine, guard, machine }, () => member.status.term),
+      hooks: hooksOf(parts, outer, inner, () => member),
     }),
   )
 
-  signals.failed.on((reason) => member.halt(reason))
   signals.opened.on(() => guard.opened(member))
-  signals.decided.on(({ index, command: { origin, bytes } }) => {
-    // A note is a message from the entry's proposer (`origin`) to its peers. They read it as soon as the entry is
-    // decided, without waiting until it is applied.
-    for (const note of notesIn(bytes)) signals.noteDecided.emit({ index, origin, note })
-    if (isByzantineEngine(member.engine)) filter?.decided(index, origin, member.engine.membershipAt(index))
-  })
 
-  return { quarantine, guard, machine, member }
+  return { ...inner, member }
 }
 
 function createMachine(
   parts: ReplicaParts,
-  signals: Signals,
-  { quarantine, guard }: Omit<InnerParts, 'machine'>,
-  filter: ByzantineFilter | undefined,
+  outer: OuterParts,
+  { quarantine, guard, filter }: Omit<InnerParts, 'machine'>,
 ): ReplicatedMachine {
   const { code, directory, ports, host, log, limits, loadsInSteps, verifyBatch } = parts
   const { isByzantine } = engines[parts.engine].faultModel
@@ -103,16 +86,12 @@ function createMachine(
     options: { directory, isByzantine, log, checksum: ports.checksum },
     guard,
     filter,
-    // Lower limits than the built-in ones, which a simulation can reach.
     limits,
-    // Whether the saved timers and idempotency keys are loaded in several steps, instead of at once.
     loadsInSteps,
-    // Checks the signature on a PBFT client's batch of commands.
     verifyBatch,
-    // Wraps each command, and makes `Date` and the random functions return the same values on all members. While the
-    // user keeps an upgrade of Synod reversible (`holdUpgrade`), it also reports each command that has used them.
-    withInputs: parts.holdUpgrade === true ? watchingInputs(() => signals.inputsUsed.emit()) : withInputs,
-    // Installs the replacements for those functions once for a whole batch of commands, which is cheaper.
+    // A command that uses `Date` or a random function may keep a held upgrade from being undone.
+    withInputs: parts.holdUpgrade === true ? watchingInputs(() => outer.levelRaiser.warnOfClockOrRandom()) : withInputs,
+    // Installing the stand-ins for those functions once for many commands is cheaper.
     aroundStep: withStandIns,
     // Seeds the in-memory hash index of timers and idempotency keys. It may differ between members.
     indexSeed: hashOf(0, host.seed()),
@@ -120,27 +99,28 @@ function createMachine(
     // A storage uses `enter` to call into the member. It may do so while the member is still handling an event, so the
     // call is put off.
     enter: (call) => queueMicrotask(() => host.enter(call)),
-    observer: signallingObserver(parts, signals),
+    observer: observerOf(parts, outer),
   })
 }
 
-/** Passes on what happens in the machine. Nearly every event becomes the signal of the same name. */
-function signallingObserver(parts: ReplicaParts, signals: Signals): MachineObserver {
+/** Passes on what happens in the machine. An event for several parts becomes the signal of the same name. */
+function observerOf(parts: ReplicaParts, outer: OuterParts): MachineObserver {
+  const { signals } = outer
+
   return {
     applied: () => signals.applied.emit(),
-    changed: () => signals.changed.emit(),
-    concluded: (call, outcome) => signals.concluded.emit({ call, outcome }),
+    changed: () => outer.changes.publishOrSkip(),
+    concluded: (call, outcome) => outer.onLeader?.concluded(call, outcome),
     replayDiffered: (index) => signals.replayDiffered.emit(index),
     batchApplied: (text, outcomes) => signals.batchApplied.emit({ text, outcomes }),
     queriesOrdered: (text, index) => signals.queriesOrdered.emit({ text, index }),
-    emitted: () => signals.emitted.emit(),
+    emitted: () => outer.subscriptions.eventsEmitted(),
     replaced: () => signals.replaced.emit(),
-    raised: (level) => signals.raised.emit(level),
+    raised: (level) => outer.levelRaiser.announceRaise(level),
     migrated: (version, failure) => signals.migrated.emit({ version, failure }),
     timerRejected: (name, command, error) => signals.timerRejected.emit({ name, command, error }),
-    timerDropped: (name) => signals.timerDropped.emit(name),
+    timerDropped: (name) => parts.log.error('too many timers have failed, so the oldest failure was dropped', { name }),
     thrown: (error) => parts.log.debug('`apply` threw an error', { error }),
-    // Records in the data directory which kind of machine it holds, such as `sqlite`.
     reachedKind: (kind) => parts.markKind?.(kind),
   }
 }

@@ -1,12 +1,19 @@
-import { Writer, type Halt, type Term } from '../../core/index.ts'
-import { writeOperation, type MachineContext, type ReplicatedMachine } from '../../machine/index.ts'
+import { isByzantineEngine, Writer, type Command, type Halt, type Index } from '../../core/index.ts'
+import { notesIn, writeOperation, type MachineContext, type ReplicatedMachine } from '../../machine/index.ts'
 import type { MemberHooks } from '../../member/index.ts'
+import type { Comparison } from '../agreement/comparison.ts'
 import type { OutcomeGuard } from '../agreement/outcome-guard.ts'
 import type { Quarantine } from '../agreement/quarantine.ts'
 import { lineageOf } from '../base/lineage.ts'
-import type { ReplicaParts } from '../replica-parts.ts'
+import type { MachineMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
 import type { ReplicaState } from '../base/states.ts'
+import type { ByzantineFilter } from '../byzantine/filter.ts'
+import type { OnLeader } from '../execution/on-leader.ts'
+import type { ReplicaParts } from '../replica-parts.ts'
+import type { Changes } from '../streams/changes.ts'
+import type { Subscriptions } from '../streams/subscriptions.ts'
+import type { LevelRaiser } from '../upgrade/level-raiser.ts'
 
 // A process that calls `replicate` has two layers. The inner one, the _member_, handles the log, the disk and the
 // peers. The outer one, the _replica_, serves the user's calls and compares its state with that of its peers.
@@ -16,21 +23,25 @@ import type { ReplicaState } from '../base/states.ts'
 
 /** The parts that run inside the member. */
 export interface InnerParts {
-  /** Remembers across restarts that the state is wrong, or may be. */
   readonly quarantine: Quarantine
-  /** Checks that a command is applied or rejected alike on every member, and again when a restart replays it. */
   readonly guard: OutcomeGuard
+  /** Undefined unless the engine is Byzantine. */
+  readonly filter: ByzantineFilter | undefined
   readonly machine: ReplicatedMachine
 }
 
-/** What the member needs of the replica around it. */
+/**
+ * The replica around the member. Only `signals` and `state` exist while the member is built, so the callbacks look up
+ * the other parts when they are called.
+ */
 export interface OuterParts {
-  /** The events to which the replica's other parts listen. */
   readonly signals: Signals
-  /** Whether the replica trusts its own state, and what it may do with it. */
   readonly state: ReplicaState
-  /** Whether this member has calls in flight that it has forwarded to the leader to run. They bypass its own queue. */
-  readonly hasForwardedCalls: () => boolean
+  readonly levelRaiser: Pick<LevelRaiser, 'announceRaise' | 'warnOfClockOrRandom'>
+  readonly comparison: Pick<Comparison, 'contradicted'>
+  readonly onLeader: Pick<OnLeader, 'received' | 'endTick' | 'concluded' | 'hasCalls'> | undefined
+  readonly changes: Pick<Changes, 'publishOrSkip'>
+  readonly subscriptions: Pick<Subscriptions, 'eventsEmitted'>
 }
 
 const nothing = (): void => undefined
@@ -40,28 +51,33 @@ const nothing = (): void => undefined
  */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
-/** Returns the member's callbacks. Most of them only emit a signal. */
 export function hooksOf(
   { host, settings, isRestored = false }: ReplicaParts,
-  { signals, state, hasForwardedCalls }: OuterParts,
+  outer: OuterParts,
   inner: InnerParts,
-  term: () => Term,
+  member: () => MachineMember,
 ): MemberHooks<MachineContext> {
+  const { signals, state } = outer
   // This writer is reused for every entry.
   const out = new Writer(128)
 
   // The member begins each log entry with the operation that this returns. The `inputs` operation gives the entry's
   // commands their time and random seed.
   const preface = (): { operation: Uint8Array; context: MachineContext } => {
-    // `rules` says which features the cluster has turned on. A _lineage_ names the cluster's new history after it has
-    // lost part of the old one, as in a restore from a backup. On seeing a new name, the state machine skips ahead to
-    // effect IDs that the lost history has not used.
     const { rules } = inner.machine.state
-    const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
+    const lineage = rules.lineages ? lineageOf(settings.cluster, member().status.term, isRestored) : undefined
 
     out.reset()
     writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
     return { operation: out.written, context: inputsContext }
+  }
+
+  const decided = (index: Index, { origin, bytes }: Command): void => {
+    // The peers read a note as soon as its entry is decided, without waiting until it is applied.
+    for (const note of notesIn(bytes)) signals.noteDecided.emit({ index, origin, note })
+
+    const { engine } = member()
+    if (isByzantineEngine(engine)) inner.filter?.decided(index, origin, engine.membershipAt(index))
   }
 
   return {
@@ -69,20 +85,18 @@ export function hooksOf(
     prepare: (done) => loadEarlierFindings(inner, done),
     opened: () => signals.opened.emit(),
 
-    // A log entry was committed, or a peer's replica has sent a message.
-    decided: (index, command) => signals.decided.emit({ index, command }),
-    received: (from, bytes) => signals.received.emit({ from, bytes }),
-
-    // The member works in steps called ticks. It is about to propose a tick's operations, or has finished the tick.
-    proposing: () => signals.proposing.emit(),
+    decided,
+    received: (from, bytes) => outer.onLeader?.received(from, bytes),
+    proposing: () => outer.onLeader?.endTick(),
     flushed: () => signals.ticked.emit(),
 
     // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
     isDiverged: () => state.isDoubted,
     defersSaving: () => !state.allows.saving,
 
-    // A graceful stop waits for the forwarded calls. It needs no final snapshot if one already covers the last command.
-    hasRequests: hasForwardedCalls,
+    // A graceful stop waits for the forwarded calls, which bypass the member's own queue. It needs no final snapshot if
+    // one already covers the last command.
+    hasRequests: () => outer.onLeader?.hasCalls === true,
     lastCommandIndex: () => inner.machine.lastCommandIndex,
 
     // The client that waits for an operation. Internal operations have none, and are proposed first.
