@@ -1,3 +1,14 @@
+/**
+ * The first and the last stage of a command, on the member that has its caller. The proposer gets each command applied
+ * at most once, however often it is retried, and settles the caller's promise.
+ *
+ * 1. `propose` puts a `PendingCommand` into the queue `unsent`.
+ * 2. `sendUnsent` makes it a `NumberedCommand`, and hands that to an `Execution`, which gets it into the log.
+ * 3. The `Execution` calls either `applied` with the outcome, or `failed`.
+ * 4. After a failure, `retryFailures` sends the command again with the same number, or gives it up.
+ *
+ * @module
+ */
 import { hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../../machine/index.ts'
 import type { ClientCall, CommandRules, MachineState, Outcome, Thrown } from '../../machine/index.ts'
@@ -21,15 +32,11 @@ interface ProposerParts {
     LocalMember,
     'self' | 'status' | 'incarnation' | 'now' | 'enter' | 'alarm' | 'submit' | 'refusal' | 'explained'
   >
-  /** `machine.rules` says which features the cluster has turned on. It is not the same as a command's own rules. */
   readonly machine: Pick<MachineState, 'rules' | 'version' | 'isSupported'>
   readonly execution: Pick<ExecutionChoice, 'current'>
-  /** Says whether the replica serves calls at the moment. */
   readonly state: ReplicaState
   readonly signals: Signals
-  /** `obstacle` says why calls must wait, if they must. */
   readonly transitions: Pick<Transitions, 'obstacle'>
-  /** Finds out whether a majority of the members has rejected a command too. */
   readonly rejections: Pick<Rejections, 'isFinal'>
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
   readonly isByzantine: boolean
@@ -45,7 +52,7 @@ export interface ProposalOptions {
   readonly key?: string | undefined
   /** The encoded command before validation. If it is given, a repeated `key` must match it instead of the command. */
   readonly unvalidated?: string
-  /** The ID of the client that has sent the command, and the client's own sequence number for it. */
+  /** The client's ID and its own number for the call, by which a repetition at any member is recognized. */
   readonly client?: ClientCall | undefined
   /** The client in another process that waits for the result. */
   readonly remote?: Caller | undefined
@@ -53,33 +60,32 @@ export interface ProposalOptions {
   readonly isRetry?: boolean | undefined
 }
 
+/** The replicated state remembers the outcomes of a session's commands, and so recognizes one that is sent again. */
+interface Session {
+  readonly number: number
+  lastSequence: number
+}
+
+/** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
+const inFlightMax = 5000
+const bytesInFlightMax = 32 * 1024 * 1024
+
 /** The version of a machine that declares none. The commands of such a machine carry no time. */
 const unversioned = 0
 
 /**
- * Proposes commands so that each is applied at most once, however often it is retried. Each command has a sequence
- * number within a session that all members remember. Commands are sent in the order of their calls, and wait here while
- * too many are in flight.
+ * Commands are sent in the order of their calls, and wait here while too many are in flight. Every command passes
+ * through this class, so the usual path creates no promise but the caller's.
  *
- * A command takes this path:
- *
- * 1. `propose` puts it into the queue `unsent`.
- * 2. `sendUnsent` numbers it, and hands it to an `Execution`, which gets it into the log.
- * 3. The `Execution` calls either `applied` with the outcome, or `failed`.
- * 4. After a failure, `retryFailures` sends the command again with the same number, or gives it up.
- *
- * `applied` and `failed` run _inside_ the member: the member calls them in the middle of its own work, so they must not
- * call the member to send anything. They call `alarm.soon` instead, which runs `advance` once that work is over.
- * `advance` wraps its calls into the member in `member.enter`, which halts the member if such a call throws.
- *
- * Every command passes through this class, so the usual path creates no promise but the caller's.
+ * The member calls `applied` and `failed` in the middle of its own work, so they must not call the member to send
+ * anything. They set the alarm instead, which runs `advance` once that work is over.
  */
 export class Proposer {
   readonly stats: CallStats
   private readonly parts: ProposerParts
   private readonly member: ProposerParts['member']
   private readonly alarm: Alarm
-  private readonly unsent = new Queue<Proposal>()
+  private readonly unsent = new Queue<PendingCommand>()
   private readonly inFlight = new CommandsInFlight()
   /** Attempts that have failed inside the member. `advance` retries them outside it. */
   private readonly failures: (readonly [NumberedCommand, Failure])[] = []
@@ -88,9 +94,7 @@ export class Proposer {
   /** Undefined until a session has been opened through the log, and again after it has expired. */
   private session: Session | undefined
   private isOpening = false
-  /**
-   * When the current batch of commands was applied. Their callers share this reading of the clock, for the statistics.
-   */
+  /** When the machine's current step began to report results. They share this reading, for the statistics. */
   private appliedAt: number | undefined
   /** Why the last attempt to open a session has failed. */
   private openFailure: Rejected | undefined
@@ -104,13 +108,12 @@ export class Proposer {
     this.alarm = parts.member.alarm(() => this.advance())
 
     const { state, signals } = parts
-    // The machine has finished a batch of commands, so the next batch needs a new reading of the clock.
+    // The machine has finished a step, so the next one needs a new reading of the clock.
     signals.applied.on(() => {
       this.appliedAt = undefined
     })
 
-    // Waiting commands may be able to go on when the member has read its directory, when the clocks have been checked,
-    // and when the replica's state changes.
+    // Any of these may let waiting commands go on.
     signals.opened.on(this.alarm.soon)
     signals.clockChecked.on(this.alarm.soon)
     state.changed.on(() => {
@@ -125,6 +128,8 @@ export class Proposer {
     return this.inFlight.count + this.unsent.length
   }
 
+  // 1. Queueing
+
   /**
    * Returns the state machine's response. Throws `Rejected`, `Unknown`, or `NotPlain` if the command cannot be encoded.
    */
@@ -136,7 +141,6 @@ export class Proposer {
         throw new Rejected('`key` must be a string of 1 to 256 characters', { code: 'malformed' })
       if (client !== undefined && !isClientCall(client))
         throw new Rejected('the client has sent an invalid ID or sequence number', { code: 'malformed' })
-      // `refusal` is the error for all calls once the member has stopped.
       const { refusal } = this.member
       if (refusal !== undefined) throw refusal
 
@@ -144,19 +148,21 @@ export class Proposer {
       const began = this.member.now()
       const text = encodeValue(command, 'command')
       const until = began + this.parts.timeout
-      const proposal = new Proposal(text, began, until, this.member.now, this.stats, resolve, reject)
+      const pending = new PendingCommand(text, began, until, this.member.now, this.stats, resolve, reject)
 
-      if (key !== undefined) proposal.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? proposal.text) }
-      proposal.unvalidated = unvalidated
-      proposal.client = client
-      proposal.remote = remote
-      proposal.isRetry = options.isRetry === true
-      if (signal !== undefined) proposal.rejectOnAbort(signal)
+      if (key !== undefined) pending.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? pending.text) }
+      pending.unvalidated = unvalidated
+      pending.client = client
+      pending.remote = remote
+      pending.isRetry = options.isRetry === true
+      if (signal !== undefined) pending.rejectOnAbort(signal)
 
-      this.unsent.push(proposal)
+      this.unsent.push(pending)
       this.alarm.soon()
     })
   }
+
+  // 2. Sending
 
   /** Sends what can be sent, and rejects what has waited too long. Called outside the member. */
   advance(): void {
@@ -192,26 +198,14 @@ export class Proposer {
     return needsTime ? clock.read() : true
   }
 
-  private whyUnsent(): Rejected {
-    const { obstacle } = this.parts.transitions
-    if (obstacle !== undefined) return new Rejected(obstacle, { code: 'no-leader' })
-
-    if (this.session === undefined)
-      return this.openFailure ?? new Rejected('no quorum of the members responds', { code: 'no-leader' })
-    if (!this.readTimeIfNeeded())
-      return new Rejected('no quorum of the members has confirmed the time', { code: 'no-leader' })
-    return overloaded()
-  }
-
   /** A session is opened while the replica is still starting, so that its first command need not wait for that too. */
   private openIfPossible(): void {
-    // The incarnation counts the member's starts, and is 0 until it has read its directory. A session that was opened
-    // then would look like one of an earlier start, and expire at once.
+    // Until the member has read its directory, a session would look like one of an earlier incarnation, and would
+    // expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
 
-    // `isSupported` is false while the state must first be migrated to a version that this code can run. A restored
-    // backup is migrated at once, whereas other states may have to wait for an upgrade of Synod itself. The cluster
-    // recognizes a restored backup by its lack of sessions, so no session may be opened before the migration.
+    // A restored backup is migrated at once, whereas other states may have to wait for an upgrade of Synod itself. The
+    // cluster recognizes a restored backup by its lack of sessions, so no session may be opened before the migration.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -236,15 +230,15 @@ export class Proposer {
 
   private sendUnsent(session: Session): void {
     while (this.inFlight.hasCapacity) {
-      const proposal = this.unsent.shift()
-      if (proposal === undefined) return
-      if (proposal.isSettled) continue
+      const pending = this.unsent.shift()
+      if (pending === undefined) return
+      if (pending.isSettled) continue
 
-      const rules = this.rulesFor(proposal)
+      const rules = this.rulesFor(pending)
       if (rules === undefined) continue
 
-      const numbered = new NumberedCommand(this, proposal, session, rules)
-      proposal.sentAs = numbered
+      const numbered = new NumberedCommand(this, pending, session, rules)
+      pending.numbered = numbered
       // `send` looks for the lowest sequence number in flight, so this command must be among them first.
       this.inFlight.add(numbered)
       const sentBytes = this.send(numbered)
@@ -253,13 +247,12 @@ export class Proposer {
   }
 
   /**
-   * Returns the command's rules: flags that the log records with it, so that members of different releases apply it
-   * alike. If the cluster cannot take the command, rejects the proposal and returns undefined. The checks need the
-   * membership, which is known by the time a session is open.
+   * Returns the command's rules. If the cluster cannot take the command, rejects it and returns undefined. The checks
+   * need the membership, which is known by the time a session is open.
    */
-  private rulesFor(proposal: Proposal): CommandRules | undefined {
+  private rulesFor(pending: PendingCommand): CommandRules | undefined {
     const { machine, isByzantine } = this.parts
-    const { text, key, client } = proposal
+    const { text, key, client } = pending
     try {
       const hasKeyOrClient = key !== undefined || client !== undefined
       if (hasKeyOrClient && !machine.rules.keysAndClients) throw needsHigherLevel()
@@ -268,7 +261,7 @@ export class Proposer {
       return commandRulesFor(text, this.member.status.membership, machine.version)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
-      proposal.reject(error)
+      pending.reject(error)
       return undefined
     }
   }
@@ -276,15 +269,13 @@ export class Proposer {
   /** Starts an attempt, and returns the size of its operation. */
   private send(numbered: NumberedCommand): number {
     const { machine, clock, execution, keyRetention } = this.parts
-    const { proposal, session, sequence } = numbered
-    const { text, client } = proposal
-    // These two flags from `rulesFor` are only passed on. `CommandRules` explains them.
+    const { pending, session, sequence } = numbered
+    const { text, client } = pending
     const { isStrict, isAmongDialects } = numbered.rules
 
-    // `lowest` tells the members that they may forget the outcomes of this session's earlier commands.
     const lowest = this.inFlight.lowestSequenceIn(session)
     const time = machine.version === unversioned ? undefined : clock.reading
-    const key = proposal.key && { ...proposal.key, time: clock.reading, retention: keyRetention }
+    const key = pending.key && { ...pending.key, time: clock.reading, retention: keyRetention }
 
     numbered.execution = execution.current
     return numbered.execution.send(
@@ -293,20 +284,40 @@ export class Proposer {
     )
   }
 
-  /**
-   * Called inside the member. `outcome` is undefined if the session has expired. Otherwise its type says what happened:
-   *
-   * - `answer`: The command was applied, and has returned a result.
-   * - `thrown`: The user's `apply` has thrown an error.
-   * - `refused`: The command did not run, for example because its idempotency key was used for another command.
-   * - `forgotten`: The command was applied, but its result was not kept, for example because it was too long.
-   */
+  // 3. Reporting the outcome
+
+  /** Called inside the member. `outcome` is undefined if the session has expired. */
   applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
     if (outcome === undefined) return this.onSessionExpired(numbered)
     if (!this.parts.state.isDoubted) return this.report(numbered, outcome)
 
     this.withheld.push([numbered, outcome])
     this.alarm.soon()
+  }
+
+  /** Gives a command's outcome to its caller. */
+  private report(numbered: NumberedCommand, outcome: Outcome): void {
+    const { pending } = numbered
+    this.retire(numbered)
+
+    switch (outcome.type) {
+      case 'answer':
+        this.appliedAt ??= this.member.now()
+        return pending.resolve(outcome.answer, this.appliedAt)
+      case 'thrown':
+        return void this.rejectOnceFinal(pending, outcome)
+      case 'refused':
+        return pending.reject(refused(outcome.code))
+      case 'forgotten':
+        return pending.reject(forgotten(outcome))
+    }
+  }
+
+  /** Reports an error of `apply` as a rejection only once a majority agrees. Otherwise the outcome is unknown. */
+  private async rejectOnceFinal(pending: PendingCommand, thrown: Thrown): Promise<void> {
+    // A rejection in a run is in the log already, and needs no vote.
+    const isFinal = thrown.isLogged === true || (await this.parts.rejections.isFinal(thrown, pending.until))
+    pending.reject(isFinal ? rejectionOf(thrown) : unconfirmed(thrown))
   }
 
   /** Reports the withheld outcomes once the doubt has ended. Until then, their callers wait up to their deadlines. */
@@ -316,57 +327,33 @@ export class Proposer {
 
     for (let oldest = this.withheld.first; oldest !== undefined; oldest = this.withheld.first) {
       const [numbered, outcome] = oldest
-      const { proposal } = numbered
-      if (state.isDoubted && now < proposal.until) return this.alarm.at(proposal.until)
+      const { pending } = numbered
+      if (state.isDoubted && now < pending.until) return this.alarm.at(pending.until)
 
       this.withheld.shift()
       if (state.isDoubted) {
         this.retire(numbered)
-        proposal.reject(doubted(transitions.obstacle))
+        pending.reject(doubted(transitions.obstacle))
       } else {
         this.report(numbered, outcome)
       }
     }
   }
 
-  /** Gives a command's outcome to its caller. */
-  private report(numbered: NumberedCommand, outcome: Outcome): void {
-    const { proposal } = numbered
-    this.retire(numbered)
-
-    switch (outcome.type) {
-      case 'answer':
-        this.appliedAt ??= this.member.now()
-        return proposal.resolve(outcome.answer, this.appliedAt)
-      case 'thrown':
-        return void this.rejectOnceFinal(proposal, outcome)
-      case 'refused':
-        return proposal.reject(refused(outcome.code))
-      case 'forgotten':
-        return proposal.reject(forgotten(outcome))
-    }
-  }
-
   /** This attempt was not applied. Unless an earlier one may have been, the command is queued for a new session. */
   private onSessionExpired(numbered: NumberedCommand): void {
-    const { proposal } = numbered
+    const { pending } = numbered
     this.retire(numbered)
 
-    // `unknown` is set if an earlier attempt has ended without a known outcome.
-    if (numbered.unknown !== undefined) return proposal.reject(forgotten(undefined))
+    if (numbered.unknown !== undefined) return pending.reject(forgotten(undefined))
 
     if (this.session?.number === numbered.session) this.session = undefined
-    proposal.sentAs = undefined
-    this.unsent.push(proposal)
+    pending.numbered = undefined
+    this.unsent.push(pending)
     this.alarm.soon()
   }
 
-  /** Reports an error of `apply` as a rejection only once a majority agrees. Otherwise the outcome is unknown. */
-  private async rejectOnceFinal(proposal: Proposal, thrown: Thrown): Promise<void> {
-    // A rejection by the leader, under `execution: 'leader'`, is in the log already, and needs no vote.
-    const isFinal = thrown.isLogged === true || (await this.parts.rejections.isFinal(thrown, proposal.until))
-    proposal.reject(isFinal ? rejectionOf(thrown) : unconfirmed(thrown))
-  }
+  // 4. Retrying, or giving up
 
   /** Called inside the member. */
   failed(numbered: NumberedCommand, failure: Failure): void {
@@ -377,19 +364,18 @@ export class Proposer {
   private retryFailures(): void {
     const now = this.member.now()
     for (const [numbered, reported] of this.failures.splice(0)) {
-      const { proposal } = numbered
-      // If the member has halted, `explained` adds the reason to the failure.
+      const { pending } = numbered
       const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
 
-      if (isRetryable(failure) && now < proposal.until && !hasGivenUp(proposal)) {
+      if (isRetryable(failure) && now < pending.until && !hasGivenUp(pending)) {
         this.member.enter(() => this.send(numbered))
         continue
       }
 
       this.retire(numbered)
       // Whatever became of this attempt, an earlier one may still be applied.
-      proposal.reject(numbered.unknown ?? failure)
+      pending.reject(numbered.unknown ?? failure)
     }
   }
 
@@ -407,12 +393,23 @@ export class Proposer {
     }
   }
 
+  private whyUnsent(): Rejected {
+    const { obstacle } = this.parts.transitions
+    if (obstacle !== undefined) return new Rejected(obstacle, { code: 'no-leader' })
+
+    if (this.session === undefined)
+      return this.openFailure ?? new Rejected('no quorum of the members responds', { code: 'no-leader' })
+    if (!this.readTimeIfNeeded())
+      return new Rejected('no quorum of the members has confirmed the time', { code: 'no-leader' })
+    return overloaded()
+  }
+
   /** Fails all commands, because the member has stopped, perhaps without responding to them. */
   private failAll(refusal: Rejected): void {
     this.rejectUnsent(Infinity, () => refusal)
     for (let oldest = this.inFlight.oldest; oldest !== undefined; oldest = this.inFlight.oldest) {
       this.retire(oldest)
-      oldest.proposal.reject(new Unknown(refusal.message, { code: 'stopping' }))
+      oldest.pending.reject(new Unknown(refusal.message, { code: 'stopping' }))
     }
   }
 }
@@ -425,32 +422,26 @@ function isRetryable({ detail }: Failure): boolean {
   return detail.code === 'timeout' || detail.code === 'no-leader'
 }
 
+// What the proposer remembers about its commands
+
 /** The member's own calls that have a signal count as one connection. This object stands for it. */
 const ownCallsWithSignal = {}
 
-/** One call of `Proposer.propose`, through all its attempts: its command, and the promise that its caller waits for. */
-class Proposal implements Caller {
+/** A command from its call until its caller's promise is settled. */
+class PendingCommand implements Caller {
   /** The encoded command. */
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
   /** The idempotency key (`name`), and a hash of the command, which reveals a reuse of the key for another command. */
   key: { readonly name: string; readonly fingerprint: number } | undefined
-  /** The encoded command as the caller has passed it, before a schema has filled in defaults or converted values. */
+  // These four are the `ProposalOptions` of the same names.
   unvalidated: string | undefined
-  /**
-   * If a client has sent the command: its ID and the call's number, by which a repetition at any member is recognized.
-   */
   client: ClientCall | undefined
-  /** The client in another process that waits for the result. */
   remote: Caller | undefined
-  /** Whether that client has sent the command before, and got no outcome. */
   isRetry = false
-  /**
-   * The current attempt to put the command into the log, which knows whether the command may have been applied.
-   * Undefined while the command waits in the proposer's queue.
-   */
-  sentAs: { readonly mayBeApplied: boolean } | undefined
+  /** Undefined while the command waits in the proposer's queue. */
+  numbered: NumberedCommand | undefined
   /** Whether the caller's promise has been resolved or rejected. */
   isSettled = false
   private readonly began: number
@@ -507,16 +498,16 @@ class Proposal implements Caller {
     else signal.addEventListener('abort', this)
   }
 
-  /** Called when the signal is aborted. The proposal is its own event listener, which saves a closure. */
+  /** Called when the signal is aborted. This object is its own event listener, which saves a closure. */
   handleEvent(): void {
     const { signal } = this
     if (signal === undefined) return
 
-    const mayBeApplied = this.sentAs?.mayBeApplied === true
+    const mayBeApplied = this.numbered?.mayBeApplied === true
     this.reject(mayBeApplied ? abortedMeanwhile(signal) : abortedBefore(signal))
   }
 
-  /** `now` is passed in, so that a batch of commands can share one reading of the clock. */
+  /** `now` is passed in, so that many commands can share one reading of the clock. */
   resolve(result: unknown, now: number): void {
     if (!this.isSettled) this.stats.succeeded(now - this.began)
     this.settle()
@@ -535,31 +526,14 @@ class Proposal implements Caller {
   }
 }
 
-// What the `Proposer` knows about a command from when it first sends it, until the command has a result.
-
 /**
- * The replicated state remembers the outcomes of a session's commands, and so recognizes a command that is sent again.
- */
-interface Session {
-  readonly number: number
-  lastSequence: number
-}
-
-/** Receives the result of each attempt. The `Proposer` implements this. */
-interface AttemptListener {
-  applied(numbered: NumberedCommand, outcome: Outcome | undefined): void
-  failed(numbered: NumberedCommand, failure: Failure): void
-}
-
-/**
- * A `Proposal` is a caller's command, with its deadline and its promise. This class adds the sequence number that the
- * command gets when it is first sent. It keeps that number each time it is sent again, which is called an _attempt_.
+ * A command from when it is first sent until it is retired. It keeps its sequence number each time it is sent again.
+ * If its session expires, the same `PendingCommand` may get a new one of these.
  */
 class NumberedCommand implements SentCommand {
-  readonly proposal: Proposal
+  readonly pending: PendingCommand
   readonly session: number
   readonly sequence: number
-  /** Flags that the log records with the command, such as whether it may contain values beyond JSON. */
   readonly rules: CommandRules
   /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
   execution: Execution | undefined
@@ -569,35 +543,32 @@ class NumberedCommand implements SentCommand {
   unknown: Unknown | undefined
   /** Whether it will never be sent again. */
   isRetired = false
-  private readonly proposer: AttemptListener
+  private readonly proposer: Proposer
 
   /** Takes the session's next sequence number. */
-  constructor(proposer: AttemptListener, proposal: Proposal, session: Session, rules: CommandRules) {
+  constructor(proposer: Proposer, pending: PendingCommand, session: Session, rules: CommandRules) {
     this.rules = rules
     this.proposer = proposer
-    this.proposal = proposal
+    this.pending = pending
     this.session = session.number
     session.lastSequence++
     this.sequence = session.lastSequence
   }
 
-  /** Lets the member see whether anybody still waits for the result. */
   get caller(): Caller {
-    return this.proposal
+    return this.pending
   }
 
-  /** The deadline, after which the command is not sent again. */
   get until(): number {
-    return this.proposal.until
+    return this.pending.until
   }
 
-  /** The encoded command as the caller passed it, before a schema filled in defaults or converted values. */
   get unvalidated(): string | undefined {
-    return this.proposal.unvalidated
+    return this.pending.unvalidated
   }
 
   get isRetry(): boolean {
-    return this.proposal.isRetry
+    return this.pending.isRetry
   }
 
   /**
@@ -623,16 +594,7 @@ class NumberedCommand implements SentCommand {
   }
 }
 
-/** Limits on the commands in flight. They leave capacity within the member's own limits for all other operations. */
-const inFlightMax = 5000
-const bytesInFlightMax = 32 * 1024 * 1024
-
-/**
- * Counts the commands that a member's `Proposer` has sent, until each is _retired_: it will never be sent again.
- *
- * Each command has a sequence number within a _session_. The cluster remembers the outcomes of a session's commands,
- * and so recognizes one that is sent again.
- */
+/** Counts the commands that were sent, and are not retired yet. */
 class CommandsInFlight {
   count = 0
   private bytes = 0
@@ -675,8 +637,7 @@ class CommandsInFlight {
   }
 }
 
-// The errors with which the `Proposer` fails a command. `Rejected` means that it was not applied, and `Unknown` that it
-// may have been.
+// Errors
 
 /** The reasons for which the state machine refuses a command without running it, by error code. */
 const refusals = {
@@ -690,10 +651,7 @@ function refused(code: keyof typeof refusals): Rejected {
   return new Rejected(refusals[code], { code })
 }
 
-/**
- * The command has an idempotency key, or comes from a client. Older releases support neither, and the cluster's
- * _level_, which says what features its members may use, still allows such releases.
- */
+/** The cluster level still allows releases that support neither idempotency keys nor clients. */
 function needsHigherLevel(): Rejected {
   return new Rejected(
     'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',
@@ -709,7 +667,7 @@ function overloaded(): Rejected {
 
 /**
  * The command's result is lost. Either `outcome` says that it was too large to keep, or there is no `outcome`, because
- * the session in which the cluster remembers this member's commands has expired.
+ * the session has expired.
  */
 function forgotten(outcome: Outcome | undefined): Unknown {
   const message =

@@ -13,14 +13,9 @@ const anyMemberHasOption = perMembership((membership: Membership) =>
 
 interface ChoiceParts {
   readonly member: Pick<LocalMember, 'status'>
-  /**
-   * `rules` has the features of Synod that the cluster has turned on. `version` is that of the user's machine, and
-   * `commands` counts the commands that it has applied. `recorder` exists if its storage can record a command's writes.
-   */
   readonly machine: Pick<MachineState, 'rules' | 'version' | 'commands' | 'recorder' | 'execution'>
   /** The commands that the user's machine declares. Undefined if the machine has a single `apply` function instead. */
   readonly handlers: Handlers | undefined
-  /** The option with which an operator postpones finalizing a Synod upgrade. */
   readonly holdUpgrade: boolean
   readonly log: Logger
   readonly onEveryMember: Execution
@@ -29,8 +24,8 @@ interface ChoiceParts {
 }
 
 /**
- * Chooses where the next command or timer runs. By default, every member runs it. With the machine option
- * `execution: 'leader'`, only the leader does, and the others apply its writes.
+ * Chooses where the next command or timer runs: on every member, or on the leader. "The option" in this class is the
+ * machine's `execution: 'leader'`.
  *
  * The answer can change during a deployment, so callers ask again for each command. Two members may choose differently.
  * That is safe, because the log has the last word: while it says that commands run on the leader, a command that was

@@ -1,6 +1,6 @@
 /**
- * With `execution: 'leader'`, a member validates a command and forwards it to the leader, which runs it. During a
- * deployment, the leader may have older code than that sender, and would silently ignore a new field of the input.
+ * During a deployment, the leader may have older code than the member that has validated and forwarded a command. The
+ * leader would then silently ignore a new field of the input.
  *
  * To prevent that, the sender describes what its code does with the input's fields (`ownUseOf`). The leader does the
  * same for its own code, and refuses the command if it would ignore a field that the sender uses (`checkedCommand`).
@@ -12,6 +12,9 @@
  * | is missing, or lets unknown fields through  | does not mention `note` | is refused  |
  * | is missing, or lets unknown fields through  | mentions `note`         | runs        |
  * | declares `note`                             | (does not matter)       | runs        |
+ *
+ * A schema that removes a field is a reliable sign. A function that does not mention a field is only a guess: a bug fix
+ * that starts or ceases to mention the name looks like a new field.
  *
  * @module
  */
@@ -37,8 +40,7 @@ function andThen<Value, Next>(value: Eventually<Value>, step: (value: Value) => 
  * On the sender: describes what its code does with a command's input. Returns undefined if the code does not declare
  * the command.
  *
- * The description lists the fields that the command's schema removes, and those that the source text of its function
- * mentions. `text` is the encoded command after validation, and `unvalidated` the one before validation, if known.
+ * `text` is the encoded command after validation, and `unvalidated` the one before validation, if known.
  */
 export function ownUseOf(handlers: Handlers, text: string, unvalidated: string | undefined): FieldUse | undefined {
   const command = decodeValue(text)
@@ -64,9 +66,6 @@ export interface CheckContext {
 /**
  * On the leader: returns the command to run, whose input is now the output of the leader's own schema. Throws
  * `Rejected` if that schema refuses the input, or if the leader's code is too old for the command.
- *
- * The request has the `command` as the sender has validated it, perhaps also its `unvalidated` text, and in `use` the
- * result of the sender's `ownUseOf`. There are three steps:
  *
  * 1. Return early if the two members' code cannot be compared.
  * 2. If the request has the unvalidated input, run the leader's schema on it. Otherwise keep the sender's input.
@@ -182,13 +181,7 @@ function leaderIsOutdated({ leader }: CheckContext, difference: string): Rejecte
   )
 }
 
-// During a deployment, members run different code. The member that accepts a call may know a new field of its input,
-// while the leader, which runs the command, would ignore that field. To detect this, both members describe what their
-// code does with the input's fields, as a `FieldUse`, and the leader compares the two descriptions.
-//
-// There are two signs that code ignores a field. The reliable one is that the command's schema removes the field. If no
-// schema declares the field, the only sign is that the source of the command's function does not mention its name. That
-// is a guess: a bug fix that starts or ceases to mention the name looks like a new field.
+// Finding out which fields a member's code uses
 
 /** Describes what this member's code does with an input. The schema has turned `given` into `validated`. */
 function fieldUseOf(handler: Handler, given: unknown, validated: unknown): FieldUse {
@@ -288,9 +281,7 @@ function identifiersOf(handler: Handler): ReadonlySet<string> {
   return identifiers
 }
 
-// With `execution: 'leader'`, a member forwards each command to the leader, which validates the input again with its
-// own schema. The leader gives that schema altered copies of the input, for two purposes: to find out whether the
-// schema knows a field, and to restore the `Buffer`s that forwarding has lost.
+// Altered copies of an input, for the leader's schema
 
 /**
  * Returns a copy in which each field with this name, at any depth, has a symbol as its value. No schema expects a

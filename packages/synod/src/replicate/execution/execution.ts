@@ -1,8 +1,8 @@
 import type { CommandOperation, MachineContext } from '../../machine/index.ts'
 
 /**
- * Tracks a command that this member has sent. The command gets exactly one response, as a call of one of the inherited
- * methods `applied` and `failed`.
+ * The proposer's `NumberedCommand`, as an `Execution` sees it. Each time it is sent, it gets exactly one response, as a
+ * call of one of the inherited methods `applied` and `failed`.
  */
 export interface SentCommand extends MachineContext {
   /** The session in which this member sends its commands. */

@@ -1,3 +1,18 @@
+/**
+ * Sends this member's commands to the leader's `Intake`, and waits until their outcomes arrive through the log.
+ *
+ * 1. `send` makes a `ForwardedCall`, and puts it into the outbox.
+ * 2. At the end of the tick, `sendWaiting` sends the outbox to the leader. Each sending of a call is an _attempt_.
+ * 3. An attempt leads to an outcome (`concluded`), is refused by the leader (`refused`), or gets no response.
+ * 4. So `review` sends the call again after a delay, and to each new leader, until it gives the call up.
+ *
+ * A call can fail as `Rejected`, which promises that it is never applied, only if all its attempts were refused.
+ *
+ * A leader is _lost_ to a call if it was replaced without refusing the call. The command itself may have crashed it, so
+ * a call that has lost too many leaders is abandoned.
+ *
+ * @module
+ */
 import { hasGivenUp, present, Rejected, Unknown, Writer } from '../../core/index.ts'
 import type { Failure, NodeId, Term } from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } from '../../machine/index.ts'
@@ -25,6 +40,35 @@ interface ForwarderParts {
 }
 
 /**
+ * The number of the message that carried an attempt. A refusal repeats it, to say which attempt is meant. If calls A
+ * and B are sent in message 7, and B again in message 8, then A has the attempt 7, and B has the attempts 7 and 8.
+ */
+type AttemptNumber = number
+
+/** A command of this member, from when the proposer hands it over until it has an outcome or has failed. */
+interface ForwardedCall {
+  readonly command: CommandOperation
+  readonly sent: SentCommand
+  /** The attempts that were not refused, oldest first, each with the term of its leader. Any of them may be applied. */
+  attempts: { readonly number: AttemptNumber; readonly term: Term; readonly sentAt: number }[]
+  /** The term of the first attempt, even if that was refused. */
+  firstTerm: Term | undefined
+  /** When to send the call again, if it has no outcome by then and the leader is the same. */
+  resendAt: number
+  /** When to give up. It is Infinity until too many leaders have been lost while they had the call. */
+  abandonAt: number
+  isInOutbox: boolean
+  /** Why the last attempt was refused. */
+  refusal: Rejected | undefined
+}
+
+/** Once a message has this size, further calls go into the next one. */
+const messageBytes = 256 * 1024
+
+/** A large command takes long to arrive. Each this many bytes delay its resend by half an election timeout. */
+const bytesPerHalfTimeout = 256 * 1024
+
+/**
  * How many election timeouts a call still waits after it has lost too many leaders, and `commandTimeLimit` has passed.
  * A leader that was only slow refuses the call meanwhile, or gets its result committed.
  */
@@ -33,40 +77,25 @@ const abandonAfterTimeouts = 5
 /** The codes of refusals that may be temporary: another leader, or the same one later, may accept the call. */
 const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
 
-/**
- * With `execution: 'leader'`, only the leader runs commands. The forwarder sends this member's commands to the leader's
- * `Intake`, and waits until their outcomes arrive through the log.
- *
- * A `Call` tracks one command until then. Each sending of the command is an _attempt_, which may lead to an outcome, be
- * refused by the leader, or get no response. So `review` sends the command again after a pause, and to each new leader.
- *
- * `call.attempts` lists the attempts that may still be applied: the `Outbox`, which does the sending, adds each one,
- * and a refusal removes it. A command can fail as `Rejected`, which promises that it is never applied, only while that
- * list is empty.
- *
- * A leader is _lost_ to a call if it was replaced without refusing the call. The command itself may have crashed it, so
- * a call that has lost too many leaders is abandoned.
- */
 export class Forwarder {
+  private readonly parts: ForwarderParts
   private readonly member: ForwarderParts['member']
-  private readonly commandTimeLimit: number
   private readonly alarm: Alarm
-  private readonly calls = new CallMap<Call>()
-  private readonly outbox: Outbox
+  private readonly calls = new CallMap<ForwardedCall>()
+  /** The calls to send at the end of this tick. */
+  private outbox: ForwardedCall[] = []
+  /** The buffer in which messages are encoded. */
+  private readonly out = new Writer(1024)
+  private lastAttempt: AttemptNumber = 0
   /** The last term with a known leader. */
   private term: Term | undefined
   private isReviewScheduled = false
 
   constructor(parts: ForwarderParts) {
     const { member, signals } = parts
+    this.parts = parts
     this.member = member
-    this.commandTimeLimit = parts.commandTimeLimit
-    // Code that gives the member work must run as one of the member's events, which `enter` arranges.
     this.alarm = member.alarm(() => member.enter(() => this.review()))
-    this.outbox = new Outbox(parts, {
-      isUnfinished: (call) => this.calls.get(call.command) === call,
-      fail: (call, reason) => this.fail(call, reason),
-    })
 
     signals.statusChanged.on(() => this.followLeader())
     // A snapshot has replaced the state, so this member may have skipped the log entries with its calls' outcomes.
@@ -78,12 +107,15 @@ export class Forwarder {
     return this.calls.isEmpty
   }
 
-  /**
-   * Takes a new command. `sent` has its deadline (`until`), and gets exactly one response: `applied` or `failed`. Must
-   * be called within `member.enter`.
-   */
+  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
+  private get isEnabledInCluster(): boolean {
+    return this.parts.machine.rules.runs
+  }
+
+  // 1. Taking a command
+
+  /** Call it inside `member.enter`. */
   send(command: CommandOperation, sent: SentCommand): void {
-    // A member that is closing or has stopped takes no new commands.
     const { closingRefusal } = this.member
     if (closingRefusal !== undefined) return sent.failed(closingRefusal)
 
@@ -99,20 +131,133 @@ export class Forwarder {
     }
     this.calls.set(command, call)
     this.scheduleReview()
-    this.outbox.sendNew(call)
+
+    // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
+    // tick, unless that would overtake calls in the outbox.
+    const { leading, term } = this.member.status
+    if (leading && this.outbox.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
+    else this.sendSoon(call)
   }
 
-  /** Whether the command is still here, and no attempt of it can be applied. */
+  /** Whether the command is still here, and no attempt of it can be applied: none was made, or all were refused. */
   isQueued(sent: SentCommand): boolean {
     return this.calls.get(sent)?.attempts.length === 0
   }
 
-  /** Called at the end of each of the member's ticks. Sends the calls that have collected during it. */
-  sendWaiting(): void {
-    this.outbox.flush()
+  private sendSoon(call: ForwardedCall): void {
+    if (call.isInOutbox) return
+
+    call.isInOutbox = true
+    this.outbox.push(call)
+    this.member.requestTick()
   }
 
-  // Responses
+  // 2. Sending to the leader
+
+  /** Empties the outbox at the end of a tick. A call that cannot be sent now is left to `review`. */
+  sendWaiting(): void {
+    if (this.outbox.length === 0) return
+
+    const { leader, term } = this.member.status
+    const canSend = leader !== undefined && this.isEnabledInCluster
+    const calls: ForwardedCall[] = []
+    for (const call of this.outbox) {
+      call.isInOutbox = false
+      if (canSend && this.maySend(call, term)) calls.push(call)
+    }
+    this.outbox = []
+    if (leader === undefined) return
+
+    if (leader === this.member.self) {
+      for (const call of calls) this.handOver(call, term)
+    } else {
+      this.transmit(calls, leader, term)
+    }
+  }
+
+  /** False if the call has ended, was cancelled, or may have crashed too many leaders. */
+  private maySend(call: ForwardedCall, term: Term): boolean {
+    const { caller } = call.sent
+    if (this.calls.get(call.command) !== call || caller?.cancelled === true) return false
+
+    // Each lost leader has had an attempt, so with fewer attempts there is no need to count.
+    if (call.attempts.length < lostLeadersMax) return true
+    return lostLeaders(call, term) < lostLeadersMax
+  }
+
+  /** Passes a call directly to the intake, because this member leads. */
+  private handOver(call: ForwardedCall, term: Term): void {
+    const attempt = ++this.lastAttempt
+    const now = this.member.now()
+    const until = now + timeLeftOf(call, now)
+
+    this.noteAttempt(call, attempt, term, now)
+    this.parts.intake.accept({
+      origin: this.member.self,
+      attempt,
+      command: call.command,
+      until,
+      isSuspect: isSuspect(call, term),
+    })
+  }
+
+  /** Sends calls to another member, in as many messages as they need. */
+  private transmit(calls: readonly ForwardedCall[], leader: NodeId, term: Term): void {
+    const { out } = this
+    const now = this.member.now()
+    const hasSuspects = this.parts.machine.rules.slowCommands && calls.some((call) => isSuspect(call, term))
+
+    let next = 0
+    while (next < calls.length) {
+      const attempt = ++this.lastAttempt
+      out.reset()
+      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version, isSuspect: hasSuspects })
+
+      const included: ForwardedCall[] = []
+      while (next < calls.length && out.length < messageBytes) {
+        const call = present(calls[next], 'the index is within the array')
+        if (this.addToMessage(call, now)) included.push(call)
+        next++
+      }
+
+      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.written)
+      for (const call of included) {
+        if (isSent) this.noteAttempt(call, attempt, term, now)
+        else call.resendAt = now + retryMs
+      }
+    }
+  }
+
+  /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
+  private addToMessage(call: ForwardedCall, now: number): boolean {
+    const { out } = this
+    const { command } = call
+    const { unvalidated } = call.sent
+    const start = out.length
+
+    const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
+    writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
+    // `largeCommandBytes` is the limit for a command alone. A request has more fields, so it gets a margin on top.
+    if (out.length - start <= largeCommandBytes + messageBytes) return true
+
+    // Fail the call, and cut its request off the message again.
+    this.fail(call, tooLarge(out.length - start))
+    out.length = start
+    return false
+  }
+
+  /** Records that a call was sent, and plans when to send it again. */
+  private noteAttempt(call: ForwardedCall, number: AttemptNumber, term: Term, now: number): void {
+    const delay = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
+
+    call.attempts.push({ number, term, sentAt: now })
+    call.firstTerm ??= term
+    call.resendAt = now + delay
+    // The leader's refusal of the previous attempt, if there was one, does not apply to this one.
+    call.refusal = undefined
+  }
+
+  // 3. Responses
 
   /** Called when the log has decided a call. `outcome` is undefined if the call came after its session had expired. */
   concluded(identity: CallIdentity, outcome: Outcome | undefined): void {
@@ -121,9 +266,9 @@ export class Forwarder {
 
     this.calls.delete(identity)
 
-    // A member numbers its commands within a _session_, which remembers their outcomes. If the session has expired,
-    // this attempt was not applied, and `applied(undefined)` lets the command be sent again in a new session. But after
-    // several attempts, another one may have been applied before the session expired, so the outcome is unknown.
+    // If the session has expired, this attempt was not applied, and `applied(undefined)` lets the command be sent again
+    // in a new session. But after several attempts, another one may have been applied before the session expired, so
+    // the outcome is unknown.
     if (outcome === undefined && call.attempts.length > 1) call.sent.failed(sessionExpired())
     else call.sent.applied(outcome, identity.session)
   }
@@ -142,14 +287,14 @@ export class Forwarder {
   }
 
   /** Ends a call with a failure. A rejection becomes `Unknown` if an earlier attempt may still have been applied. */
-  private fail(call: Call, reason: Failure): void {
+  private fail(call: ForwardedCall, reason: Failure): void {
     const isInDoubt = reason instanceof Rejected && call.attempts.length > 0
 
     this.calls.delete(call.command)
     call.sent.failed(isInDoubt ? inDoubt(reason) : reason)
   }
 
-  // Sending again
+  // 4. Sending again, or giving up
 
   /** Sends all calls again when a new leader becomes known. */
   private followLeader(): void {
@@ -185,7 +330,7 @@ export class Forwarder {
 
       if (now >= call.abandonAt) this.abandon(call, now)
       else if (this.isOverdue(call, now)) this.fail(call, this.overdueFailure(call))
-      else if (now >= call.resendAt) this.outbox.sendSoon(call)
+      else if (now >= call.resendAt) this.sendSoon(call)
     }
 
     if (!this.calls.isEmpty) this.scheduleReview()
@@ -195,27 +340,27 @@ export class Forwarder {
    * Starts the countdown to abandoning a call that has lost too many leaders. A late refusal from one of those leaders
    * shows that it was not lost after all, and stops the countdown.
    */
-  private updateAbandonAt(call: Call, term: Term, now: number): void {
+  private updateAbandonAt(call: ForwardedCall, term: Term, now: number): void {
     if (lostLeaders(call, term) < lostLeadersMax) {
       call.abandonAt = Infinity
       return
     }
 
     // The first of those leaders may still be running a command that is within the limit.
-    const limitEnd = oldestAttemptAt(call) + this.commandTimeLimit
+    const limitEnd = oldestAttemptAt(call) + this.parts.commandTimeLimit
     const countdownEnd = Math.max(now, limitEnd) + abandonAfterTimeouts * this.member.electionTimeout
 
     // A countdown that is already running keeps its earlier end, and none outlasts the call's deadline.
     call.abandonAt = Math.min(call.abandonAt, countdownEnd, call.sent.until)
   }
 
-  private abandon(call: Call, now: number): void {
+  private abandon(call: ForwardedCall, now: number): void {
     const waitedMs = now - oldestAttemptAt(call)
-    this.fail(call, abandoned({ waitedMs, commandTimeLimit: this.commandTimeLimit }))
+    this.fail(call, abandoned({ waitedMs, commandTimeLimit: this.parts.commandTimeLimit }))
   }
 
   /** Whether it is time to stop trying: the deadline has come, or the caller no longer waits. */
-  private isOverdue(call: Call, now: number): boolean {
+  private isOverdue(call: ForwardedCall, now: number): boolean {
     const { until, caller } = call.sent
     if (now >= until || (caller !== undefined && hasGivenUp(caller))) return true
 
@@ -226,11 +371,11 @@ export class Forwarder {
   }
 
   /** Explains why an overdue call has no outcome. */
-  private overdueFailure(call: Call): Failure {
+  private overdueFailure(call: ForwardedCall): Failure {
     if (call.refusal !== undefined) return call.refusal
     if (call.attempts.length > 0)
       return new Unknown('timed out: the command may have been applied, or may still be', { code: 'timeout' })
-    if (this.outbox.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
+    if (this.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
 
     return new Rejected(
       "`execution: 'leader'` needs a finalized upgrade: run this Synod release on all members, and call " +
@@ -240,238 +385,40 @@ export class Forwarder {
   }
 }
 
-interface OutboxParts {
-  readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'electionTimeout' | 'requestTick' | 'sendToPeer'>
-  readonly machine: Pick<MachineState, 'rules'>
-  /** The commands that this member's code declares, and that code's version. */
-  readonly handlers: Handlers
-  /** The part of a leader that receives the calls of all members. It is used directly if this member leads. */
-  readonly intake: Pick<Intake, 'accept'>
-}
-
-/** The `Forwarder`, which keeps each call until it has ended, and decides when to send it again. */
-interface OutboxOwner {
-  isUnfinished(call: Call): boolean
-  fail(call: Call, reason: Failure): void
-}
-
-/** Once a message has this size, further calls go into the next one. */
-const messageBytes = 256 * 1024
+// What follows from a call's attempts
 
 /**
- * With `execution: 'leader'`, only the leader runs commands. The outbox collects this member's calls during a tick (one
- * step of the member's work), and then sends them to the leader together.
- *
- * Each sending of a call is an _attempt_. The outbox numbers its messages, and an attempt has the number of the message
- * that carried it, so that the leader can say which attempt it refuses. If calls A and B are sent in message 7, and B
- * again in message 8, then A has the attempt 7, and B has the attempts 7 and 8.
- *
- * Besides its `command` and its `attempts`, a `Call` has the field `sent`, with its deadline and its caller.
- */
-class Outbox {
-  private readonly parts: OutboxParts
-  private readonly member: OutboxParts['member']
-  private readonly owner: OutboxOwner
-  /** The buffer in which messages are encoded. */
-  private readonly out = new Writer(1024)
-  private waiting: Call[] = []
-  private lastAttempt: AttemptNumber = 0
-
-  constructor(parts: OutboxParts, owner: OutboxOwner) {
-    this.parts = parts
-    this.member = parts.member
-    this.owner = owner
-  }
-
-  sendNew(call: Call): void {
-    // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
-    // tick, unless that would overtake calls in the outbox.
-    const { leading, term } = this.member.status
-    if (leading && this.waiting.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
-    else this.sendSoon(call)
-  }
-
-  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
-  get isEnabledInCluster(): boolean {
-    return this.parts.machine.rules.runs
-  }
-
-  sendSoon(call: Call): void {
-    if (call.isInOutbox) return
-
-    call.isInOutbox = true
-    this.waiting.push(call)
-    this.member.requestTick()
-  }
-
-  /** Empties the outbox at the end of a tick. A call that cannot be sent now is sent again later by the owner. */
-  flush(): void {
-    if (this.waiting.length === 0) return
-
-    const { leader, term } = this.member.status
-    const canSend = leader !== undefined && this.isEnabledInCluster
-    const calls: Call[] = []
-    for (const call of this.waiting) {
-      call.isInOutbox = false
-      if (canSend && this.maySend(call, term)) calls.push(call)
-    }
-    this.waiting = []
-    if (leader === undefined) return
-
-    if (leader === this.member.self) {
-      for (const call of calls) this.handOver(call, term)
-    } else {
-      this.transmit(calls, leader, term)
-    }
-  }
-
-  /** False if the call has ended, was cancelled, or may have crashed too many leaders. */
-  private maySend(call: Call, term: Term): boolean {
-    const { caller } = call.sent
-    if (!this.owner.isUnfinished(call) || caller?.cancelled === true) return false
-
-    // A leader is _lost_ if it was replaced while it had the call. The command itself may have crashed it, so the call
-    // is held back after `lostLeadersMax` of them. Each took an attempt, so with fewer attempts there cannot be enough.
-    if (call.attempts.length < lostLeadersMax) return true
-    return lostLeaders(call, term) < lostLeadersMax
-  }
-
-  /** Passes a call directly to the intake, because this member leads. */
-  private handOver(call: Call, term: Term): void {
-    const attempt = ++this.lastAttempt
-    const now = this.member.now()
-    const until = now + timeLeftOf(call, now)
-
-    this.noteAttempt(call, attempt, term, now)
-    this.parts.intake.accept({
-      origin: this.member.self,
-      attempt,
-      command: call.command,
-      until,
-      isSuspect: isSuspect(call, term),
-    })
-  }
-
-  /** Sends calls to another member, in as many messages as they need. */
-  private transmit(calls: readonly Call[], leader: NodeId, term: Term): void {
-    const { out } = this
-    const now = this.member.now()
-    const hasSuspects = this.parts.machine.rules.slowCommands && calls.some((call) => isSuspect(call, term))
-
-    let next = 0
-    while (next < calls.length) {
-      const attempt = ++this.lastAttempt
-      out.reset()
-      beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version, isSuspect: hasSuspects })
-
-      const included: Call[] = []
-      while (next < calls.length && out.length < messageBytes) {
-        const call = present(calls[next], 'the index is within the array')
-        if (this.addToMessage(call, now)) included.push(call)
-        next++
-      }
-
-      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.written)
-      for (const call of included) {
-        if (isSent) this.noteAttempt(call, attempt, term, now)
-        else call.resendAt = now + retryMs
-      }
-    }
-  }
-
-  /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
-  private addToMessage(call: Call, now: number): boolean {
-    const { out } = this
-    const { command } = call
-    // The command as the caller gave it, before a schema filled in defaults or dropped fields. If the two forms differ,
-    // both are sent.
-    const { unvalidated } = call.sent
-    const start = out.length
-
-    // `use` says which fields of the input this member's code uses. The leader may have older code, and can then check
-    // that it would not ignore one of them.
-    const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
-    writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
-    // `largeCommandBytes` is the limit for a command alone. A request has more fields, so it gets a margin on top.
-    if (out.length - start <= largeCommandBytes + messageBytes) return true
-
-    // Fail the call, and cut its request off the message again.
-    this.owner.fail(call, tooLarge(out.length - start))
-    out.length = start
-    return false
-  }
-
-  /** Records that a call was sent, and plans when to send it again. */
-  private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
-    // The pause starts at half an election timeout. It doubles with each attempt, and is longer for a large command.
-    const pauseMs = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
-
-    call.attempts.push({ number, term, sentAt: now })
-    call.firstTerm ??= term
-    call.resendAt = now + pauseMs
-    // The leader's refusal of the previous attempt, if there was one, does not apply to this one.
-    call.refusal = undefined
-  }
-}
-
-// What the `Forwarder` remembers about a command that it sends to the leader, and the errors with which it may end the
-// call. Each sending of the command is an _attempt_. A leader is _lost_ if it was replaced without refusing the call.
-
-/** The number of the message that carried an attempt. A refusal repeats it, to say which attempt is meant. */
-type AttemptNumber = number
-
-/** A command of this member that has no outcome yet. */
-interface Call {
-  readonly command: CommandOperation
-  /** Has the command's deadline, and receives its outcome. */
-  readonly sent: SentCommand
-  /** The attempts that were not refused, oldest first, each with the term of its leader. Any of them may be applied. */
-  attempts: { readonly number: AttemptNumber; readonly term: Term; readonly sentAt: number }[]
-  /** The term of the first attempt, even if that was refused. */
-  firstTerm: Term | undefined
-  /** When to send the call again, if it has no outcome by then and the leader is the same. */
-  resendAt: number
-  /** When to give up. It is Infinity until too many leaders have been lost while they had the call. */
-  abandonAt: number
-  /** Whether the call is queued to be sent. */
-  isInOutbox: boolean
-  /** Why the last attempt was refused. */
-  refusal: Rejected | undefined
-}
-
-/** A large command takes long to arrive. Each this many bytes delay its resend by half an election timeout. */
-const bytesPerHalfTimeout = 256 * 1024
-
-/**
- * Returns how many half election timeouts to wait for a response to the call's next attempt. The first pause is one. It
+ * Returns how many half election timeouts to wait for a response to the call's next attempt. The first delay is one. It
  * doubles with each attempt, so that a leader that is merely busy gets few copies.
  */
-function halfTimeoutsUntilResend({ attempts, command }: Call): number {
+function halfTimeoutsUntilResend({ attempts, command }: ForwardedCall): number {
   return 2 ** attempts.length + Math.floor(command.text.length / bytesPerHalfTimeout)
 }
 
 /** Counts the leaders before `term` that have had the call, and have not refused it. */
-function lostLeaders({ attempts }: Call, term: Term): number {
+function lostLeaders({ attempts }: ForwardedCall, term: Term): number {
   const earlierTerms = attempts.map((attempt) => attempt.term).filter((earlier) => earlier < term)
   return new Set(earlierTerms).size
 }
 
 /** Returns when the oldest attempt that may still be applied was sent. */
-function oldestAttemptAt({ attempts }: Call): number {
+function oldestAttemptAt({ attempts }: ForwardedCall): number {
   return present(attempts[0], 'the call has an attempt').sentAt
 }
 
 /** Whether a leader before the one of `term` may have had the call. Its command may be why that leader is gone. */
-function isSuspect({ sent, firstTerm }: Call, term: Term): boolean {
+function isSuspect({ sent, firstTerm }: ForwardedCall, term: Term): boolean {
   return sent.isRetry || (firstTerm !== undefined && firstTerm < term)
 }
 
 /** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
-function timeLeftOf({ sent }: Call, now: number): number {
+function timeLeftOf({ sent }: ForwardedCall, now: number): number {
   // The command has its own deadline, `until`. If it has a `caller`, that may give up earlier.
   const left = Math.min(sent.until - now, sent.caller?.timeLeft ?? Infinity)
   return Math.min(Math.max(0, Math.ceil(left)), Number.MAX_SAFE_INTEGER)
 }
+
+// Errors
 
 /** Turns the rejection of one attempt into the error for a call whose earlier attempts may still be applied. */
 function inDoubt({ message, detail }: Rejected): Unknown {
@@ -480,7 +427,6 @@ function inDoubt({ message, detail }: Rejected): Unknown {
   return new Unknown(`an earlier attempt of the command may have been applied: ${message}`, { code })
 }
 
-/** A member's session keeps the outcomes of its commands. Once it has expired, nobody can tell a call's outcome. */
 function sessionExpired(): Unknown {
   return new Unknown('the session expired before the result arrived: the command may have been applied', {
     code: 'forgotten',

@@ -1,3 +1,13 @@
+/**
+ * Receives the calls of all members on the leader, and gives each one to the `Executor` as a job, or refuses it.
+ *
+ * 1. `receive` takes a peer's message, and checks that the leader's code can run each `ReceivedAttempt` in it.
+ * 2. `accept` makes one `CallJob` for all attempts of a call. The leader's own calls begin here.
+ * 3. The executor calls `CallJob.start`, which runs the command, and later `applied` or `dropped`.
+ * 4. `refuse` tells the sender of an attempt that it will never be applied. Outcomes travel through the log instead.
+ *
+ * @module
+ */
 import { isInstance, Rejected, Writer, type Failure, type NodeId, type Term } from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers } from '../../machine/index.ts'
 import type { LocalMember } from '../base/local-member.ts'
@@ -12,7 +22,6 @@ import { writeRefusal, type Refusal, type Request, type Requests } from './messa
 
 interface IntakeParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'now' | 'enter' | 'sendToPeer'>
-  /** The commands that the leader's code declares. */
   readonly handlers: Handlers
   readonly executor: Pick<Executor, 'add'>
   /** Gives this member's forwarder the refusal of one of its calls, which needs no message. */
@@ -21,13 +30,21 @@ interface IntakeParts {
   readonly commandTimeLimit: number
 }
 
+/** One sending of a call, as it has reached the leader. */
+interface ReceivedAttempt {
+  /** The member that has sent the call. */
+  readonly origin: NodeId
+  /** The number that the origin gave this attempt. */
+  readonly attempt: number
+  readonly command: CommandOperation
+  /** When the caller stops waiting, by the leader's clock. */
+  readonly until: number
+  /** Whether an earlier leader has had the call. */
+  readonly isSuspect: boolean
+}
+
 /**
- * With `execution: 'leader'`, every member sends its calls to the leader, which alone runs their commands. The intake
- * receives those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
- *
- * A call is identified by its sender's `session` and a `sequence` number. A member may send the same call several
- * times, and each sending is an _attempt_. The sender numbers all its messages in ascending order, and an attempt has
- * the number of the message that carries it. A refusal promises that one attempt will never be applied.
+ * A refusal promises that one attempt will never be applied.
  *
  * Suppose that the network delivered an attempt twice, and that the first copy was accepted. Refusing the second copy
  * would then be a false promise. So the intake ignores an attempt unless it is sure to be the first to see it:
@@ -36,7 +53,7 @@ interface IntakeParts {
  *   been accepted by another leader, or by this member before a restart.
  * - Its number must be higher than all that have arrived from its sender in that term.
  */
-export class Intake implements CallOwner {
+export class Intake {
   readonly commandTimeLimit: number
   readonly overruns: Overruns
   private readonly parts: IntakeParts
@@ -64,10 +81,7 @@ export class Intake implements CallOwner {
     this.highestAttempts.clear()
   }
 
-  /**
-   * Handles a peer's message. It has one request for each call, with the command and the `timeLeft` until the call's
-   * deadline. Ignoring a request is safe, because the peer sends it again.
-   */
+  /** Handles a peer's message. Ignoring a request is safe, because the peer sends it again. */
   receive(origin: NodeId, { term, attempt: attemptNumber, codeVersion, isSuspect, requests }: Requests): void {
     const { member, handlers } = this.parts
     this.noteLeadership()
@@ -76,30 +90,27 @@ export class Intake implements CallOwner {
     const unseen = requests.filter(({ command }) => attemptNumber > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attemptNumber)
 
-    // During a deployment, the sender's code may differ from the leader's. `checkedCommand` uses this to compare them.
     const context = { handlers, senderVersion: codeVersion, leader: nameIn(member.self) }
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request
-      const attempt: Attempt = { origin, attempt: attemptNumber, command, until: now + timeLeft, isSuspect }
+      const attempt: ReceivedAttempt = { origin, attempt: attemptNumber, command, until: now + timeLeft, isSuspect }
       this.checkAndAccept(attempt, request, context)
     }
   }
 
   /** Accepts or refuses a peer's call, depending on whether the leader's code can run it. */
-  private checkAndAccept(attempt: Attempt, request: Request, context: CheckContext): void {
+  private checkAndAccept(attempt: ReceivedAttempt, request: Request, context: CheckContext): void {
     const { member } = this.parts
 
     // If the call has a job, an earlier attempt has passed the check already.
     if (this.jobs.get(attempt.command) !== undefined) return this.accept(attempt)
 
     try {
-      // The check returns the command to run, or throws `Rejected`. It returns a promise only if the schema that
-      // validates the command's input is async.
       const command = checkedCommand(request, context)
       if (!isInstance(command, Promise)) return this.accept({ ...attempt, command })
 
-      // The promise settles outside the member's handling of events. `member.enter` runs a callback as such an event.
+      // The promise settles outside the member's handling of events.
       void command.then(
         (checked: CommandOperation) => member.enter(() => this.accept({ ...attempt, command: checked })),
         (error: unknown) => member.enter(() => this.refuseOrRethrow(attempt, error)),
@@ -109,7 +120,7 @@ export class Intake implements CallOwner {
     }
   }
 
-  private refuseOrRethrow(attempt: Attempt, error: unknown): void {
+  private refuseOrRethrow(attempt: ReceivedAttempt, error: unknown): void {
     if (!(error instanceof Rejected)) throw error
     this.refuse(attempt, error)
   }
@@ -117,7 +128,7 @@ export class Intake implements CallOwner {
   /**
    * Creates a job for a call whose command the leader's code can run, or adds the attempt to the call's existing job.
    */
-  accept(attempt: Attempt): void {
+  accept(attempt: ReceivedAttempt): void {
     const known = this.jobs.get(attempt.command)
     if (known !== undefined) return known.join(attempt)
     if (!this.parts.member.status.leading) return this.refuse(attempt, notLeading())
@@ -133,7 +144,7 @@ export class Intake implements CallOwner {
   }
 
   /** Tells the member that has sent an attempt that the attempt will never be applied. */
-  refuse({ origin, attempt: attemptNumber, command }: Attempt, reason: Rejected): void {
+  refuse({ origin, attempt: attemptNumber, command }: ReceivedAttempt, reason: Rejected): void {
     const { member } = this.parts
     const { session, sequence } = command
     const refusal: Refusal = { type: 'refusal', session, sequence, attempt: attemptNumber, reason }
@@ -146,46 +157,19 @@ export class Intake implements CallOwner {
   }
 }
 
-/** A member may send the same call to the leader several times. Each time is one attempt. */
-interface Attempt {
-  /** The member that has sent the call. */
-  readonly origin: NodeId
-  /** The number that the origin gave this attempt. */
-  readonly attempt: number
-  readonly command: CommandOperation
-  /** When the caller stops waiting, by the leader's clock. */
-  readonly until: number
-  /** Whether an earlier leader has had the call. */
-  readonly isSuspect: boolean
-}
-
-/** The object that keeps track of the leader's call jobs. The `Intake` implements this. */
-interface CallOwner {
-  readonly commandTimeLimit: number
-  readonly overruns: Overruns
-  /** Forgets the job of this command, which has been applied or dropped. */
-  finished(command: CommandOperation): void
-  /** Tells the attempt's origin that the attempt will never be applied. */
-  refuse(attempt: Attempt, reason: Rejected): void
-}
-
-/**
- * With `execution: 'leader'`, only the leader runs a command, and the log carries the command's writes. This job
- * represents one call on the leader. The `Executor` calls `start` to run the command, and later `applied` or `dropped`.
- */
+/** A call on the leader, from its first accepted attempt until it is applied or dropped. */
 class CallJob implements Job {
-  /** The job is dropped if it has not started by this time. */
   readonly until: number
   isSuspect: boolean
-  private readonly owner: CallOwner
+  private readonly intake: Intake
   private readonly command: CommandOperation
-  private readonly attempts: Attempt[]
+  private readonly attempts: ReceivedAttempt[]
   private hasStalled = false
 
-  constructor(owner: CallOwner, first: Attempt) {
+  constructor(intake: Intake, first: ReceivedAttempt) {
     this.until = first.until
     this.isSuspect = first.isSuspect
-    this.owner = owner
+    this.intake = intake
     this.command = first.command
     this.attempts = [first]
   }
@@ -195,7 +179,7 @@ class CallJob implements Job {
   }
 
   /** Adds a later attempt of the same call. The command does not run again for it. */
-  join(attempt: Attempt): void {
+  join(attempt: ReceivedAttempt): void {
     this.attempts.push(attempt)
     this.isSuspect ||= attempt.isSuspect
   }
@@ -208,14 +192,12 @@ class CallJob implements Job {
     const hasRunBefore = !state.isNew(command) || uncommitted.hasRunOf(command)
     if (hasRunBefore) return { type: 'repeat', command }
 
-    const overrun = this.owner.overruns.reasonOf(command)
+    const overrun = this.intake.overruns.reasonOf(command)
     if (overrun !== undefined) {
       this.refuseAttempts(overrun)
       return undefined
     }
 
-    // `speculation` is a transaction that is rolled back later. `runCall` runs the command in it, and returns an
-    // operation with the command's writes and its outcome.
     return speculation.runCall(command)
   }
 
@@ -224,8 +206,8 @@ class CallJob implements Job {
   }
 
   overran(tookMs: number): JobOperation {
-    const reason = tooSlow(tookMs, this.owner.commandTimeLimit)
-    this.owner.overruns.add(this.command, reason, this.until)
+    const reason = tooSlow(tookMs, this.intake.commandTimeLimit)
+    this.intake.overruns.add(this.command, reason, this.until)
     this.refuseAttempts(reason)
 
     // The peers may have closed their connections meanwhile, so that the refusals are lost. They are therefore sent
@@ -234,12 +216,12 @@ class CallJob implements Job {
   }
 
   applied(): void {
-    this.owner.finished(this.command)
+    this.intake.finished(this.command)
   }
 
   /** Ends a job that the executor has given up, and refuses its attempts unless silence is the better response. */
   dropped(reason: Failure): void {
-    this.owner.finished(this.command)
+    this.intake.finished(this.command)
 
     // If the outcome is unknown, the command may still be applied, so a refusal would be a false promise. The origin
     // hears nothing, sends the call again, and remembers that this attempt may have been applied.
@@ -249,11 +231,11 @@ class CallJob implements Job {
     // counts the leaders that never responded, and abandons the command before it can stall many more.
     if (this.hasStalled && reason.detail.code === 'no-leader') return
 
-    this.refuseAttempts(this.owner.overruns.reasonOf(this.command) ?? reason)
+    this.refuseAttempts(this.intake.overruns.reasonOf(this.command) ?? reason)
   }
 
   private refuseAttempts(reason: Rejected): void {
-    for (const attempt of this.attempts) this.owner.refuse(attempt, reason)
+    for (const attempt of this.attempts) this.intake.refuse(attempt, reason)
   }
 }
 

@@ -1,7 +1,6 @@
 /**
- * With `execution: 'leader'`, only the leader runs commands. Its `Executor` treats each call and each due timer as a
- * _job_. Starting a job runs its command, and gives a _run_: an operation that carries the command's writes to the
- * other members through the log. The executor starts the next job without waiting for that operation to be committed.
+ * The `Executor` treats each call and each due timer as a _job_. This file has what it shares with the two kinds of
+ * jobs, which are in intake.ts and timer-jobs.ts.
  *
  * @module
  */
@@ -15,7 +14,6 @@ export interface Turn {
    * runs. The rest of it, such as the timers, shows only what is committed.
    */
   readonly state: MachineState
-  /** The calls and timers that those uncommitted runs have dealt with. */
   readonly uncommitted: Uncommitted
   /** The transaction in which the job runs its command. It is rolled back afterwards. */
   readonly speculation: Speculation
@@ -51,10 +49,8 @@ export interface Job {
 }
 
 /**
- * With `execution: 'leader'`, the leader runs each command itself, and proposes the result as a _run_. It starts the
- * next command without waiting for that run to be committed. The storage already shows the writes of such runs, but the
- * rest of the state does not show yet which calls and timers they have dealt with. This class remembers that, so that
- * the leader does not run the same call or timer twice.
+ * Remembers which calls and timers the runs in flight have dealt with, so that the leader does not run one twice. In a
+ * speculation, the storage shows the writes of those runs, but the rest of the state does not.
  *
  * It only saves work. Every member checks a run's call or timer when it applies the run, and ignores a duplicate.
  */
@@ -67,7 +63,6 @@ export class Uncommitted {
   /** A timer's command may set another timer, a follow-up. This is the earliest time of any follow-up. */
   private earliestFollowUp = Infinity
 
-  /** Notes a run. Its `subject` is the call or timer that has run, and `requested` is what the command asked for. */
   add({ subject, requested }: RunOperation): void {
     if (subject.type === 'timer') {
       this.changedTimers.add(subject.name)

@@ -1,7 +1,7 @@
 /**
- * With `execution: 'leader'`, a member forwards its commands to the leader as `Requests`, and the leader may respond
- * with a `Refusal`. No message carries a command's outcome: the member reads that from the log. The other messages
- * deal with slow commands. See "Forwarded commands" in docs/contribute/formats.md.
+ * A member forwards its commands to the leader as `Requests`, and the leader may respond with a `Refusal`. No message
+ * carries a command's outcome: the member reads that from the log. The other messages deal with slow commands. See
+ * "Forwarded commands" in docs/contribute/formats.md.
  *
  * @module
  */
@@ -9,13 +9,13 @@ import { Malformed, Reader, Rejected, type Term, type Writer } from '../../core/
 import { readCommand, readTexts, writeCommand, writeTexts, type CommandOperation } from '../../machine/index.ts'
 import { readFailure, writeFailure } from '../clients/failures.ts'
 
-/** A batch of commands that a member sends to the leader. */
+/** The commands that a member sends to the leader in one message. */
 export interface Requests {
   readonly type: 'requests'
   /** Only the leader of this term may run or refuse the commands. */
   readonly term: Term
   /**
-   * The number of this message among those of the sender's process. A command may be sent in several messages, and a
+   * The number of this message in the sender's incarnation. A command may be sent in several messages, and a
    * refusal uses this number to say which of those attempts it refuses.
    */
   readonly attempt: number
@@ -69,7 +69,7 @@ export interface Refusal {
 export interface Pause {
   readonly type: 'pause'
   readonly term: Term
-  /** Rises with each new announcement of the leader's process. */
+  /** Rises with each new announcement in the leader's incarnation. */
   readonly id: number
   readonly duration: number
 }
@@ -224,7 +224,6 @@ function readRefusal(input: Reader): Refusal {
   const call = { session: input.u53(), sequence: input.u53(), attempt: input.u53() }
   const reason = readFailure(input.text())
 
-  // A failure is either `Rejected` (never applied) or `Unknown` (perhaps applied). Only the first can be a refusal.
   if (!(reason instanceof Rejected)) throw new Malformed('a refusal leaves its outcome open')
   return { type: 'refusal', ...call, reason }
 }

@@ -19,22 +19,17 @@ export class OnEveryMember implements Execution {
     this.parts = parts
   }
 
-  /** Returns the command's approximate size in bytes. Its outcome is reported to `sent` later. */
   send(command: CommandOperation, sent: SentCommand): number {
     return this.parts.member.send(command, sent)
   }
 
-  /** Whether the command has not left this member yet. */
   isQueued(sent: SentCommand): boolean {
     return this.parts.member.isQueued(sent)
   }
 
   /**
-   * Fires up to `count` due timers, which are commands that were scheduled for a later time. Each takes one operation
-   * in the log. Resolves with false if any operation has failed.
-   *
-   * The operation names no timer: each member takes the earliest one that is due at the operation's time, so a repeated
-   * or late operation is harmless.
+   * Each timer takes one operation in the log. The operation names no timer: each member takes the earliest one that is
+   * due at the operation's time, so a repeated or late operation is harmless.
    */
   async fire(count: number): Promise<boolean> {
     const operation = this.fireOperation()
@@ -46,15 +41,13 @@ export class OnEveryMember implements Execution {
   private fireOperation(): Operation {
     const { member, machine, clock } = this.parts
 
-    // "Dialects" are versions of the machine's library, such as SQLite, that are known to behave differently. If the
-    // members have several, the storage rejects a timer's command whose result would differ between them.
     const isAmongDialects = hasDialects(member.status.membership)
     const fields = { time: clock.reading, isAmongDialects }
 
     // Before the operation is applied, the cluster may switch to a version of the machine that lacks the timer's
     // command. `fireInVersion` guards against that: it does nothing if the version has changed.
     //
-    // Earlier Synod releases know only `fire`. The rule `keptTimers` is set once no member can run such a release.
+    // Earlier Synod releases know only `fire`.
     const mayUseNewerOperation = machine.rules.keptTimers
     if (!mayUseNewerOperation) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }

@@ -29,8 +29,7 @@ export interface OnLeaderParts {
 }
 
 /**
- * Implements `execution: 'leader'`: only the leader runs a command, and the log carries the command's writes to the
- * other members. This class connects these components:
+ * Implements `execution: 'leader'`, by connecting these components:
  *
  * - The `Forwarder` sends this member's commands to the leader.
  * - The `Intake` receives commands on the leader, and gives them to the executor.
@@ -67,18 +66,15 @@ export class OnLeader implements Execution {
     return !this.forwarder.isIdle
   }
 
-  /** Forwards a command to the leader, and returns its approximate size in bytes. */
   send(command: CommandOperation, sent: SentCommand): number {
     this.forwarder.send(command, sent)
     return command.text.length
   }
 
-  /** Whether the command is waiting here, and no attempt of it can be applied: none was made, or all were refused. */
   isQueued(sent: SentCommand): boolean {
     return this.forwarder.isQueued(sent)
   }
 
-  /** On the leader: fires up to `count` of the timers that are due. Resolves with whether that has succeeded. */
   async fire(count: number): Promise<boolean> {
     return this.timerJobs.fire(count)
   }

@@ -1,11 +1,9 @@
-// Fires timers in a cluster that uses `execution: 'leader'`. A timer is a command that is stored in the replicated
-// state until its time comes. In this mode only the leader runs commands, one _job_ at a time in its _executor_, and
-// then replicates their writes.
+// Fires timers by giving the executor a job for each.
 //
-// That creates a danger. If a timer's command hangs or crashes the leader, the timer is still stored, so the next
-// leader would run it and fail too, and so on forever. Therefore a leader first commits a log entry that says "I am
-// attempting these timers". Later leaders count the unfinished attempts, and give up on a timer that has too many.
-// A timer that is merely slow succeeds at the second attempt, for which the leader announces a pause.
+// If a timer's command hangs or crashes the leader, the timer is still stored, so the next leader would run it and fail
+// too, and so on forever. Therefore a leader first commits a log entry that says "I am attempting these timers". Later
+// leaders count the unfinished attempts, and give up on a timer that has too many. A timer that is merely slow succeeds
+// at the second attempt, for which the leader announces a pause.
 
 import { isError, Writer } from '../../core/index.ts'
 import { attemptsOfOthers, commandNameIn, isAttemptedBy } from '../../machine/index.ts'
@@ -20,9 +18,7 @@ import { writeOverrun, type Overrun } from './messages.ts'
 
 interface TimerJobsParts {
   readonly member: Pick<LocalMember, 'submit' | 'enter' | 'sendToPeers'>
-  /** The replicated state, which holds the timers. */
   readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules'>
-  /** The commands that this member's code defines, for each version of the application's state machine. */
   readonly handlers: Handlers
   readonly clock: Pick<ClusterClock, 'reading'>
   /** This leader's executor. Its `id` identifies the leader in a timer's list of attempts. */
@@ -59,8 +55,6 @@ export class TimerJobs {
   async fire(count: number): Promise<boolean> {
     const { member, machine, executor } = this.parts
 
-    // `rules.runs` says that all members can apply a leader's writes. It is false until the cluster has finalized its
-    // upgrade from a release that cannot.
     const mayRunOnLeader = machine.rules.runs
     if (!mayRunOnLeader) return false
 
@@ -80,7 +74,7 @@ export class TimerJobs {
   private chooseTimers(count: number): TimedRow[] {
     const { machine, clock, executor } = this.parts
 
-    // `machine.clock` is the time of the latest command. Time must not go back, even if this member's clock is behind.
+    // Time must not go back, even if this member's clock is behind.
     const now = Math.max(machine.clock, clock.reading)
     const due = machine.system.timers.pending.earliest(now, count)
 
@@ -137,9 +131,6 @@ export class TimerJobs {
   /**
    * Runs the timer's command when the job's turn has come, and returns the log operation with the command's writes.
    * Returns undefined to skip the timer. If the timer is still pending, a later call of `fire` picks it up again.
-   *
-   * The executor does not wait for one job's writes to be committed before it starts the next. `speculation` runs a
-   * command on top of such writes, and `uncommitted` knows what the earlier jobs have done.
    */
   private startJob(name: string, { state, uncommitted, speculation }: Turn): JobOperation | undefined {
     const { handlers, executor } = this.parts
@@ -148,7 +139,7 @@ export class TimerJobs {
     const timer = state.system.timers.pending.get(name)
     if (timer === undefined || !isAttemptedBy(timer, executor.id)) return undefined
 
-    // `speculation.time` is the time that the command would see. It must not be before the timer's own time.
+    // The command must not see a time before the timer's own.
     const isTooEarly = timer.time > speculation.time
     if (isTooEarly) return undefined
 
@@ -160,7 +151,6 @@ export class TimerJobs {
     const commandName = commandNameIn(timer.value)
     if (commandName !== undefined && handlers.at(state.version)?.commands.has(commandName) !== true) return undefined
 
-    // When `runTimer` is given an error, it rejects the command with that error instead of running it.
     return speculation.runTimer(timer, this.reasonToGiveUp(timer))
   }
 
