@@ -54,30 +54,22 @@ export class Replica {
   readonly parts: ReplicaParts
   readonly state: ReplicaState = new ReplicaState()
   readonly signals: Signals = new Signals()
-  /** Remembers across restarts that the machine's state is wrong, or may be. */
   readonly quarantine: Quarantine
   readonly machine: ReplicatedMachine
   /** Handles the log, the disk and the peers. */
   readonly member: MachineMember
   /** The interface through which the other parts use `member`. */
   readonly local: LocalMember
-  /** Provides the time for this member's commands. */
   readonly clock: ClusterClock
-  /** Turns on the features of a new Synod release once all members run it. */
   readonly levelRaiser: LevelRaiser
-  /** Switches the cluster to a new version of the user's machine. */
   readonly versionSwitch: VersionSwitch
-  /** Compares this member's state with those of its peers. */
   readonly comparison: Comparison
-  /** Chooses whether a command runs on every member, or on the leader alone. */
   readonly execution: ExecutionChoice
   readonly proposer: Proposer
   readonly reads: Reads
-  /** The streams behind the user's `changes()`, `events()` and `subscribe()`. */
   readonly changes: Changes
   readonly events: Events
   readonly subscriptions: Subscriptions
-  /** Moves `state` from one value to the next. */
   readonly transitions: Transitions
   /** Serves `execution: 'leader'`. Undefined if the machine declares no `commands`, or the engine is Byzantine. */
   readonly onLeader: OnLeader | undefined
@@ -126,7 +118,6 @@ export class Replica {
 
     // The parts that serve the user, as far as `state` allows: commands, reads and streams.
     const serving = { ...shared, state, transitions }
-    // The commands that the user's machine declares by name, if it does.
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
     const mayRunOnLeader = handlers !== undefined && !isByzantine
@@ -204,12 +195,11 @@ function buildUpgradeParts(
   const { code, host, description, holdUpgrade = false } = parts
   const { isByzantine } = engines[parts.engine].faultModel
 
-  // The advertisement tells the peers what this member's code and release support.
   const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention: keyRetentionOf(parts) }
   const advertisement = new Advertisement({ ...shared, ...offer })
 
-  // The _cluster level_ says which of Synod's features are turned on. A cluster that was restored from a backup would
-  // reuse the IDs of effects until the feature `lineages` is on, so raising its level is urgent.
+  // A cluster that was restored from a backup would reuse the IDs of effects until the feature `lineages` is on, so
+  // raising its level is urgent.
   const isUrgent = (): boolean => parts.isRestored === true && !shared.machine.rules.lineages
   const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
 

@@ -136,7 +136,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     select: (state: State, context: ReadContext) => unknown = (state) => state,
     options: ReadOptions = {},
   ): Promise<unknown> {
-    // `refusal` is set once the member has stopped. It then serves no reads, because its state may be wrong.
+    // A member that has stopped serves no reads, because its state may be wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
 

@@ -36,12 +36,9 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   // If a user's test has installed fake timers that stand still, the member would hang. This throws instead.
   await refuseFrozenTimers()
   const parsed = parseOptions(options)
-  // `credentials` (the certificate and its key) and `tls` are undefined without TLS. The signing `keys` exist only
-  // under PBFT, and `clients` only if the member serves remote clients.
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
-  // A member _halts_ when it stops by itself, for example after a disk failure. This promise then gets the reason.
   const halted = withResolvers<Halt>()
   const running = await launchReplica(options, parsed, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
@@ -134,7 +131,6 @@ function countersOf({ assembled, disk }: LaunchedMember<Replica>): HostCounters 
   return {
     leaderChanges: assembled.member.counters.leaderChanges,
     journalBytes: disk.journalBytes,
-    // `journalSync` is a histogram of durations, with one count for each bucket.
     journalSyncs: disk.journalSync.counts.reduce((sum, count) => sum + count, 0),
     journalSyncSeconds: disk.journalSync.sum,
   }

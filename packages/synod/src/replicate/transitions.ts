@@ -10,17 +10,9 @@ interface TransitionsParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly member: Pick<LocalMember, 'status' | 'isJoining'>
-  /** Knows whether the member has applied everything that was committed before its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
-  /**
-   * Compares the machine's data with that of the peers. `requiredState` is undefined if the data may be served.
-   * Otherwise it is `comparing` if the data is merely unconfirmed, `disputed` if a peer's data has differed, or
-   * `repairing` if the data is being replaced. `hint` suggests the cause of a difference.
-   */
   readonly comparison: Pick<Comparison, 'requiredState' | 'hasReplayDiffered' | 'hint'>
-  /** Raises the cluster level, which turns on the features of a new Synod release. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
-  /** Switches the version of the user's machine. `isReady` says that this member's code can run the current one. */
   readonly versionSwitch: Pick<VersionSwitch, 'isReady' | 'whyNotReady'>
 }
 

@@ -64,11 +64,9 @@ export interface ClusterStatus {
 }
 
 /**
- * Responds to an administrator's `status` request, from what this member knows. Two parts of the replica track
- * upgrades: `levelRaiser` turns on the features of a new Synod release, and `versionSwitch` switches to a new version
- * of the user's machine.
+ * Responds to an administrator's `status` request, from what this member knows.
  *
- * The report names members by name, not by ID. `nameIn` removes the suffix that the ID of an added member has.
+ * The report names members by name, not by ID.
  */
 export function clusterStatus({ member, machine, events, levelRaiser, versionSwitch, parts }: Replica): ClusterStatus {
   const { membership, leader } = member.status

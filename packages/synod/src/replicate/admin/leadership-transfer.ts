@@ -15,8 +15,6 @@ const electionTimeoutsMax = 5
 /**
  * Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success,
  * `Rejected` if no transfer has begun, and `Unknown` if one may still succeed.
- *
- * `member` handles the log and the peers. `local` is the asynchronous interface to that same member.
  */
 export async function transferLeadership(
   { local, member }: Replica,
@@ -26,7 +24,6 @@ export async function transferLeadership(
     const { leader } = local.status
     return to === undefined ? leader !== undefined && leader !== local.self : leader === to
   }
-  // `refusal` is set once the member has stopped.
   const { refusal } = local
   if (refusal !== undefined) return refusal
   if (isDone()) return undefined
@@ -39,8 +36,7 @@ export async function transferLeadership(
   if (to !== undefined && !membership.voters.includes(to))
     return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
 
-  // `call` runs the function inside the member, and returns the value that it passes to `settle`. If the member stops
-  // meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
+  // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
   const hasBegun = await local.call<boolean>((settle) => settle(member.transfer(to)))
   if (hasBegun === false) return new Rejected(whyNoSuccessor(member, to), { code: 'no-voters' })
 

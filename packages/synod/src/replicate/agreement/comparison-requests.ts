@@ -6,20 +6,12 @@ import type { ReplicaState } from '../base/states.ts'
 import type { Quarantine } from './quarantine.ts'
 import type { Reporter } from './reporter.ts'
 
-// Members detect diverged data by comparing _digests_, which are checksums of their states. A member asks for a
-// comparison with a `compare` _note_, a message to its peers that travels in a log entry. Each member responds by
-// reporting the digest of its state at that entry's index.
-
 interface RequestsParts {
   readonly member: Pick<LocalMember, 'status' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'submit'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
-  /** Has a `doubt` while this member is being repaired, or after its state has differed from a peer's. */
   readonly quarantine: Pick<Quarantine, 'doubt'>
-  /** `own` is this member's last digest. The method `catchUp` waits until all that is committed has been applied. */
   readonly reporter: Pick<Reporter, 'own' | 'catchUp'>
-  /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
-  /** The phase of the replica's life. `allows.calls` says whether it serves the application's calls in that phase. */
   readonly state: ReplicaState
 }
 

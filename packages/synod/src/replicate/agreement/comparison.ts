@@ -17,27 +17,16 @@ import { ServingGate } from './serving-gate.ts'
 import { findDifference, findingOf, hasAgreedMajority, tallyOf, type Tally } from './tally.ts'
 
 interface ComparisonParts {
-  /** Code that gives the member work runs inside `member.enter`. An `alarm` runs its function later. */
   readonly member: Pick<
     LocalMember,
     'self' | 'status' | 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now' | 'alarm' | 'enter' | 'read' | 'submit'
   >
-  /** `machine.state.commands` counts the applied commands, and `machine.state.schedule.reports` has the reports. */
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests' | 'hasSaved' | 'requestSnapshot'>
-  /** Makes all members apply and reject the same commands. This class only passes it on to its helpers. */
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'awaitsVerdict' | 'discardReports'>
-  /**
-   * Keeps two facts on disk: whether the state is an unconfirmed copy (`isCopy`), and whether the member must serve no
-   * calls because it is disputed or being repaired (`doubt`).
-   */
   readonly quarantine: Quarantine
-  /** Tells whether the member has completed its first catch-up after its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
-  /** Describes the likely causes of a divergence. */
   readonly hints: Pick<Hints, 'text'>
-  /** The stage of the replica's life, such as `comparing` or `serving`. This is not the state that is compared. */
   readonly state: ReplicaState
-  /** The replica's events. Emitting `progressed` makes the replica review whether it can serve calls. */
   readonly signals: Signals
   readonly faultModel: FaultModel
   readonly log: Logger
@@ -71,10 +60,6 @@ export class Comparison {
   sharedAt: number | undefined
   private readonly parts: ComparisonParts & { readonly reporter: Reporter }
   private readonly reports: LoggedReports
-  /**
-   * Asks for comparisons, with a pause before each, until the current state is _settled_: a majority has reported on
-   * it. `checkSoon` makes it check whether a request is due.
-   */
   private readonly requests: ComparisonRequests
   private readonly divergedHalt: DivergedHalt
   private readonly gate: ServingGate
@@ -276,7 +261,6 @@ export class Comparison {
   private actOnTally(own: ComputedReport, tally: Tally): void {
     const { quarantine, faultModel } = this.parts
     const { voters: voterCount, same, different, logged: ownReportInLog } = tally
-    // `witnesses` is f + 1, where f voters may be Byzantine. Except under PBFT, f is 0.
     const faultyMax = faultModel.witnesses(voterCount) - 1
     const finding = findingOf(tally, faultyMax)
 

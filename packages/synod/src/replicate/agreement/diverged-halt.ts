@@ -10,11 +10,8 @@ import type { Difference, Tally } from './tally.ts'
 interface DivergedHaltParts {
   readonly member: Pick<LocalMember, 'applied' | 'electionTimeout' | 'peersRespondTo' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'hasSaved'>
-  /** Follows the members' votes on commands for which the user's `apply` has thrown. A vote ends in a _verdict_. */
   readonly guard: Pick<OutcomeGuard, 'awaitsVerdict' | 'discardReports'>
-  /** Remembers across restarts that this member's state is wrong, or may be. */
   readonly quarantine: Quarantine
-  /** Names likely causes of the divergence, for the error message. */
   readonly hints: Pick<Hints, 'text'>
 }
 

@@ -8,9 +8,7 @@ import { newestVersionOf } from '../upgrade/versions.ts'
 
 interface HintsParts {
   readonly member: Pick<LocalMember, 'self' | 'status'>
-  /** The replicated state. Its `version` is the version of the user's machine that the cluster runs now. */
   readonly machine: Pick<MachineState, 'version' | 'recorder'>
-  /** The user's code on this member: the `versions` that it supports, oldest first, and a checksum of each (`sums`). */
   readonly code: MachineCode
   readonly runtime: string
   readonly isByzantine: boolean
@@ -43,10 +41,7 @@ export class Hints {
     return sentences.join('') + this.prevention()
   }
 
-  /**
-   * Advises `execution: 'leader'`, with which only the leader runs a command and the others copy its writes. Returns ''
-   * if the machine has that option already, or cannot have it (PBFT).
-   */
+  /** Advises `execution: 'leader'`. Returns '' if the machine has that option already, or cannot have it (PBFT). */
   private prevention(): string {
     const { machine, code, isByzantine } = this.parts
     const handlers = handlersOf(code.machine)

@@ -49,7 +49,6 @@ export async function loadKeptState(
 
   const sink = install()
   await readBackup(join(directory, `diverged-${index}`), (bytes) => sink.write(bytes))
-  // `prepare` works in steps, and returns true while more remain.
   while (sink.prepare?.() === true) continue
   sink.finish()
   return index

@@ -81,12 +81,11 @@ export class LoggedReports {
     const { storage } = this.machine
 
     // For a storage with `extra` checksums, notes are sent by the releases that have the feature `compare`.
-    // `peersRespondTo` is true unless some peer is known to run a release without it.
     const hasExtraSums = extraSumsKeeperOf(storage) !== undefined
     if (hasExtraSums) return member.peersRespondTo('compare')
 
     // Otherwise a note would carry only `content`. A state has that checksum if it is a plain value, and its machine
-    // defines its own snapshot format. `membersWithout` lists the members whose release lacks a feature.
+    // defines its own snapshot format.
     const releaseHasNotes = !membersWithout('notes', member.status.membership).includes(author)
     return releaseHasNotes && storage instanceof PlainStorage && storage.hasSnapshotFormat
   }

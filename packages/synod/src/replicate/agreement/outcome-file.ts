@@ -265,7 +265,6 @@ export class OutcomeFile {
     this.hasFailed = true
     this.sync.pause()
 
-    // `lacks` names the resource that has run out, if that was the cause.
     if (error.lacks === undefined) return this.halt(diskFailure(error))
     this.ports.log.warn(`cannot write the file ${fileName} (no ${error.lacks} available): will retry`, {
       error: error.message,

@@ -7,10 +7,6 @@ import { membersWithout } from '../base/release-features.ts'
 import type { OutcomeGuard } from './outcome-guard.ts'
 
 interface RejectionsParts {
-  /**
-   * `alarm(work)` creates an `Alarm`, which runs `work` later: either `soon`, or `after` a delay. `submit` puts a
-   * _note_, a message for all members, into the log. `enter` runs a function as one of the member's events.
-   */
   readonly member: Pick<LocalMember, 'status' | 'refusal' | 'alarm' | 'enter' | 'submit' | 'waitFor'>
   readonly guard: OutcomeGuard
   readonly signals: Signals

@@ -7,7 +7,7 @@ import type { StoppedMember } from '../backup/stopped-member.ts'
 import { nameIn } from '../base/names.ts'
 
 // `repairFromPeers` has a stopped member get its state from the other members again. This is the check that it makes
-// before it changes anything in the member's directory. `nameIn` extracts a member's name from its ID.
+// before it changes anything in the member's directory.
 
 const responseTimeoutMs = 5000
 

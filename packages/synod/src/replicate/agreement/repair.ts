@@ -33,7 +33,7 @@ const copiedFiles = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|di
 export async function repair<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<string> {
-  // `data` is the data directory, and `node` is the member's name. The directory's own identity must match that name.
+  // The directory's own identity must match that name.
   const { urls } = checkOptions(options)
   const { data, node } = options
   const code = new MachineCode(options.machine)

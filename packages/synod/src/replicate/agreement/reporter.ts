@@ -8,10 +8,8 @@ import type { Quarantine } from './quarantine.ts'
 import type { OwnReport } from './tally.ts'
 
 interface ReporterParts {
-  /** `submit` puts an operation into the log, and `enter` runs a function as one of the member's events. */
   readonly member: Pick<LocalMember, 'self' | 'applied' | 'alarm' | 'enter' | 'read' | 'submit'>
   readonly machine: Pick<ReplicatedMachine, 'state' | 'digests'>
-  /** Remembers, even across restarts, that this member's state is wrong or may be. */
   readonly quarantine: Pick<Quarantine, 'doubt' | 'isCopy' | 'halt'>
   readonly state: Pick<ReplicaState, 'allows'>
   readonly signals: Signals
@@ -48,7 +46,6 @@ export class Reporter {
   own: ComputedReport | undefined
   private readonly parts: ReporterParts
   private readonly owner: ReporterOwner
-  /** Calls `compute` when the next step is due. */
   private readonly alarm: Alarm
   private wasUrgent = false
 

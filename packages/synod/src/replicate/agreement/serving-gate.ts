@@ -12,15 +12,10 @@ import type { Reporter } from './reporter.ts'
 interface GateParts {
   readonly member: Pick<LocalMember, 'electionTimeout' | 'peersRespondTo' | 'now'>
   readonly machine: Pick<ReplicatedMachine, 'state'>
-  /** Keeps on disk the index up to which this member's reports no longer count. */
   readonly guard: Pick<OutcomeGuard, 'discardedThrough' | 'discardReports'>
-  /** Keeps the `doubt` about this member's state on disk. `suspect` sets it to `disputed`, and `confirm` clears it. */
   readonly quarantine: Quarantine
-  /** `own` is this member's last checksum, with the size of the state that it covers. */
   readonly reporter: Pick<Reporter, 'own'>
-  /** The phase of the replica's life, such as `serving`. This is not the data, which is `machine.state`. */
   readonly state: ReplicaState
-  /** `progressed` announces that `requiredState` may have changed. */
   readonly signals: Signals
   readonly faultModel: FaultModel
   readonly log: Logger

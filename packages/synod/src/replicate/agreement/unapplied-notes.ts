@@ -1,9 +1,6 @@
 import type { Index, NodeId } from '../../core/index.ts'
 import type { VotesNote } from '../../machine/index.ts'
 
-// A command may throw on only some members, so the members vote on whether it counts as rejected. Each puts its votes
-// into a _note_, a message to its peers that travels in a log entry.
-
 /** One member's note with votes, and the index of its log entry. */
 interface DecidedNote {
   readonly index: Index

@@ -6,10 +6,6 @@
  * command, the wrapper returns the original's result. Inside one, it returns a value that is derived from the command's
  * seed or time. The wrappers stay installed, because updating the named imports of a built-in module is slow.
  *
- * `commandDraws()` returns the running command's source of random bytes, or undefined if no command with a seed is
- * running. Its `fill(name, bytes)` fills a buffer from the sequence with that name, such as 'uuid'. The sequences are
- * independent.
- *
  * @module
  */
 import { commandDraws, commandTime } from './command-scope.ts'

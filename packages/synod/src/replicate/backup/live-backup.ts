@@ -81,9 +81,7 @@ async function awaitComparison(replica: Replica, commands: number, signal: Abort
 
   // The wait has ended without a comparison. That is acceptable only if it has merely timed out.
   signal?.throwIfAborted()
-  // `refusal` is the error of a member that has stopped.
   if (local.refusal !== undefined) throw local.refusal
-  // The state is doubted while it is disputed or under repair. `obstacle` explains that to the caller.
   if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })
   parts.log.warn('the backup contains recent commands whose results the members have not compared yet')
 }

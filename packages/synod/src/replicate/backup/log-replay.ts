@@ -71,8 +71,6 @@ export class Recovery {
     this.protocol = protocol
     this.diskId = diskId
 
-    // The guard compares `code.sums`, the checksums of the machine's source, to see whether `apply` has changed. It
-    // calls `halt` if its disk fails, and `contradicted` if the member's state has diverged.
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
     const contradicted = (message: string): void => halt({ code: 'diverged', message })
     this.guard = new OutcomeGuard({ self, ports, isByzantine, code: code.sums, halt, contradicted })
@@ -80,8 +78,6 @@ export class Recovery {
 
     const options = { directory: copy, isByzantine, checksum: nativeChecksum }
     const { guard, filter } = this
-    // As in a running member, `verifyBatch` checks the signatures of PBFT clients, and `withInputs` gives each command
-    // its original time and random values.
     const verifyBatch = batchVerifier(cluster)
     try {
       this.machine = new ReplicatedMachine({ code, options, guard, filter, verifyBatch, withInputs, halt, enter })
@@ -145,7 +141,6 @@ export class Recovery {
   private async readLog(): Promise<Salvaged> {
     const { data, install, machine } = this
     const { codec, create } = engines[this.protocol]
-    // `install` loads a snapshot. `stored` is for a storage that keeps its state in files of its own.
     const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
     // The engine only reads the journal and never runs, so it gets placeholder settings.
     const settings = neverStarted({ digest: nativeDigest })

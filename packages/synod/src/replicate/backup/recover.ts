@@ -84,7 +84,7 @@ async function rebuildState(
     // SQLite may be unable to compact a damaged database.
     const compactIn = skipDamaged ? undefined : scratch
     const bytes = recovery.machine.backup(compactIn)
-    // Pass the chunks through, but close the whole machine at the end. `isBorrowed` lets the source reuse its buffer.
+    // Pass the chunks through, but close the whole machine at the end.
     const source: SnapshotSource = {
       next: (isBorrowed) => bytes.next(isBorrowed),
       close: () => recovery?.machine.close(),

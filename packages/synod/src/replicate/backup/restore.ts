@@ -102,7 +102,6 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
     // The sink takes the bytes of a snapshot, and makes them the machine's state in `finish`.
     const sink = reportingErrors(machine.install(), explain)
     await readBackup(file, (bytes) => sink.write(bytes))
-    // `prepare` works in steps, and returns true while more remain.
     while (sink.prepare?.() === true) await sleep(0)
     sink.finish()
 

@@ -11,11 +11,9 @@ const validForMs = { certain: 600_000, guess: 10_000 }
 
 interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
-  /** `now` reads the monotonic clock, and `wallClock` the time of day. Both are in milliseconds. */
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
   /** `clock` is the cluster's time, as the replicated state has it. */
   readonly machine: { readonly clock: number }
-  /** Events that the member's parts share. `noteDecided` reports each note in the log. */
   readonly signals: Signals
   readonly log: Logger
 }
@@ -47,7 +45,6 @@ export class ClusterClock {
   /** The time at the last successful call of `read`. */
   reading = 0
   private readonly parts: ClockParts
-  /** Calls `advance` later: either `soon`, once the current event is handled, or `at` a given time. */
   private readonly alarm: Alarm
   /** The initial value has expired, so the first `read` needs a check. */
   private lastResult: CheckResult = { ownOffset: 0, correction: 0, expiresAt: -Infinity, isCertain: false }

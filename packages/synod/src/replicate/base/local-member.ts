@@ -17,9 +17,8 @@ import { Waits } from './waits.ts'
 export type MachineMember = Member<unknown, unknown, MachineContext>
 
 /**
- * The result of an applied operation. A member numbers its commands within a _session_, so that a repeated command is
- * applied only once. `outcome` is undefined if the command's session has expired. `session` is the ID of the newest
- * session, which matters only to an operation that has just opened one.
+ * The result of an applied operation. `outcome` is undefined if the command's session has expired. `session` is the ID
+ * of the newest session, which matters only to an operation that has just opened one.
  */
 export interface Applied {
   readonly outcome: Outcome | undefined
@@ -47,7 +46,6 @@ export class LocalMember {
   readonly enter: MemberHost['enter']
   readonly now: MemberHost['now']
   private readonly member: MachineMember
-  /** Its `rules` say which features the cluster has turned on, and therefore how an operation may be encoded. */
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
   private readonly catchUp: Pick<CatchUp, 'markCaughtUp'>
@@ -138,7 +136,6 @@ export class LocalMember {
 
   /** Whether this is the first start of an initial member, which has no history. */
   get isNewCluster(): boolean {
-    // `nameIn` extracts the name from an ID. An initial member's ID is just its name, and an added one's has a suffix.
     return nameIn(this.self) === this.self && this.incarnation() === 1
   }
 

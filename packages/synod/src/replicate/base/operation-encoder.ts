@@ -9,10 +9,7 @@ export class OperationEncoder {
   /** The buffer into which `lastView` points. The writer replaces its buffer when it grows. */
   private lastViewBuffer: Uint8Array | undefined
 
-  /**
-   * Returns a view of the shared buffer, which is valid only until the next call. `rules` selects the format. They
-   * follow from the cluster's _level_, a number that rises when an upgrade of Synod is finalized.
-   */
+  /** Returns a view of the shared buffer, which is valid only until the next call. */
   encode(operation: Operation, rules: MachineState['rules']): Uint8Array {
     const { out } = this
     out.reset()

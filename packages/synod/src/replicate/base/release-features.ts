@@ -20,7 +20,6 @@ type ReleaseFeature = (typeof releaseFeatures)[number]
 const membersLackingEach = perMembership((membership) => {
   const membersLacking = (feature: string): NodeId[] =>
     membersOf(membership).filter((member) => {
-      // `contacts` has each member's metadata.
       const { disk, features } = readContact(membership.contacts[member])
       // A member publishes the ID of its disk when it first starts.
       const hasStarted = disk !== undefined

@@ -98,7 +98,7 @@ export class Calls {
     //
     // - A repeated idempotency key must come with the same command. The validated input would not do for that check,
     //   because a schema may fill in other defaults the second time.
-    // - If only the leader runs commands, the leader validates the input with its own schema.
+    // - If the command runs on the leader, the leader validates the input with its own schema.
     const needsUnvalidated = options?.key !== undefined || this.execution.isLeaderRequested
     const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
 

@@ -26,8 +26,6 @@ const describeMembers = perMembership((membership) => ({
  * Normally a command is _strict_: it is checked for common mistakes, such as modifying the state. A member is
  * _outdated_ if its Synod release does not know those checks. While there is one, commands skip the checks, and may
  * contain only JSON values. Throws `Rejected` for a command that the outdated member could not read.
- *
- * `machineVersion` is the version of the user's state machine that the cluster runs.
  */
 export function commandRulesFor(text: string, membership: Membership, machineVersion: number): CommandRules {
   const { isAmongDialects, outdatedMember } = describeMembers(membership)

@@ -54,8 +54,8 @@ export class KeyRetention {
   private retentionToPropose(): number | undefined {
     const { machine, member, state } = this.parts
     const { keys } = machine.system
-    // A cluster without keys needs no retention. The rule `sharedKeyRetention` is off until all members run a release
-    // that supports it. A replica that is not serving, for example because it is catching up, proposes nothing.
+    // A cluster without keys needs no retention. A replica that is not serving, for example because it is catching up,
+    // proposes nothing.
     if (keys.size === 0 || !machine.rules.sharedKeyRetention || state.name !== 'serving') return undefined
 
     const membership = member.status.committedMembership
@@ -63,7 +63,6 @@ export class KeyRetention {
       this.published = { membership, longest: longestRetention(membership) }
 
     const { longest } = this.published
-    // `keys.retention` is the cluster's current setting, if it has one.
     return longest === keys.retention?.duration ? undefined : longest
   }
 
@@ -76,8 +75,6 @@ export class KeyRetention {
       return
     }
 
-    // The proposal needs the time. `clock.read` returns false if it must first compare this member's clock with those
-    // of the other voters. The signal `clockChecked` then causes another attempt.
     const hasTime = clock.read()
     if (hasTime) void this.propose()
   }
@@ -90,7 +87,6 @@ export class KeyRetention {
     const readResult = await member.read(() => undefined)
     const retention = this.retentionToPropose()
     if (!isError(readResult) && retention !== undefined) {
-      // Time has passed during the read. `clock.read` stores the current time in `clock.reading`.
       const hasTime = clock.read()
       if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })
     }

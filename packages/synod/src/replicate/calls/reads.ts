@@ -7,13 +7,9 @@ import type { Transitions } from '../transitions.ts'
 
 interface ReadsParts {
   readonly member: Pick<LocalMember, 'now' | 'read' | 'waitFor' | 'refusal'>
-  /** `awaitsMigration` is true while the state has a version that this member's code cannot run, or read. */
   readonly machine: Pick<MachineState, 'awaitsMigration'>
-  /** The replay of the member's own log at startup. It has _settled_ once it can get no further without the peers. */
   readonly replay: MachineMember['replay']
-  /** Where the member is in its life, which decides whether it `allows` local reads, and calls in general. */
   readonly state: Pick<ReplicaState, 'allows'>
-  /** `obstacle` is a text that says why calls must wait, if they must. */
   readonly transitions: Pick<Transitions, 'obstacle'>
   /** The time limit of a linearizable read, in milliseconds. */
   readonly timeout: number
@@ -24,7 +20,7 @@ interface ReadsParts {
  * member's state as it is. A _linearizable_ read first waits until the state has every command that was committed
  * before the call.
  *
- * The methods return a failure instead of throwing it. `member.refusal` is the failure of a member that has stopped.
+ * The methods return a failure instead of throwing it.
  */
 export class Reads {
   readonly stats: CallStats
@@ -73,8 +69,8 @@ export class Reads {
     const until = member.now() + timeout
 
     do {
-      // `member.read` waits until the member has caught up, and then runs the callback. Read even if the member serves
-      // no calls yet, because a read is the quickest way for it to learn that it has caught up.
+      // Read even if the member serves no calls yet, because a read is the quickest way for it to learn that it has
+      // caught up.
       const read = await member.read(() => (state.allows.calls ? { taken: take() } : undefined))
 
       if (isError(read)) {
@@ -82,7 +78,6 @@ export class Reads {
         if (read.detail.code !== 'timeout') return asRejected(read)
         continue
       }
-      // `member.read` passes on the callback's result under the name `state`.
       const { state: result } = read
       if (result !== undefined) return result
 

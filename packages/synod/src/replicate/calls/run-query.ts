@@ -17,7 +17,7 @@ export function callQueryOrReject(
   try {
     return callQuery(name, handler, state, input, context)
   } catch (error) {
-    // `thrownOf` extracts the error's message, code and data. The original error becomes the cause.
+    // The original error becomes the cause.
     throw rejectionOf(thrownOf(error), error)
   }
 }

@@ -22,9 +22,7 @@ export interface EffectsParts<Effect> {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'read' | 'submit'>
   /** `effects` has the effects that are not yet recorded as done, by ID. `lastEffect` is the newest ID. */
   readonly machine: { readonly effects: ReadonlyMap<number, unknown>; readonly lastEffect: number }
-  /** The member's lifecycle state. `state.allows.leaderWork` says whether it may perform effects in that state. */
   readonly state: ReplicaState
-  /** Notifications, such as that entries were applied or that the leader has changed. */
   readonly signals: Signals
   readonly perform: Perform<Effect>
   /** Maximum number of concurrent calls of `perform`. */
@@ -59,7 +57,6 @@ const sliceMs = 10
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
-  /** The timer that calls `advance`: `soon`, `after` a delay, or `at` a given time. */
   private readonly alarm: Alarm
   /** The ID of the machine's newest effect when this class last looked. */
   private lastSeenId = 0
@@ -144,7 +141,6 @@ export class Effects<Effect> {
   private reportIfBlocked(): void {
     const { machine, log, events } = this.parts
     const waiting = machine.effects.size - this.begun.size
-    // `takeBlocking` returns the IDs of the slow effects only once, and undefined at all other times.
     const ids = waiting > 0 ? this.calls.takeBlocking() : undefined
     if (ids === undefined) return
 

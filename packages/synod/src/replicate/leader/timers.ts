@@ -12,11 +12,9 @@ import { suspendOrResume } from './timer-suspension.ts'
 interface TimersParts {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'submit' | 'isUnreachable'>
   readonly machine: Pick<MachineState, 'system' | 'clock' | 'rules' | 'version'>
-  /** `current.fire(count)` runs the commands of up to `count` due timers, and returns whether that has succeeded. */
   readonly execution: Pick<ExecutionChoice, 'current'>
   readonly code: MachineCode
   readonly clock: Pick<ClusterClock, 'read' | 'reading' | 'estimate'>
-  /** Where the member is in its life, such as catching up or serving. That decides whether it `allows.leaderWork`. */
   readonly state: ReplicaState
   readonly signals: Signals
   readonly events: Pick<Events, 'report'>
@@ -40,9 +38,7 @@ const sleepMaxMs = 1000
  * which moves them from the state's `pending` timers to its `waiting` ones. It _resumes_ them when all members have the
  * command again. Suspending and resuming always come before firing.
  *
- * The leader fires timers only by a clock that it has verified with the other members. `clock.estimate()` returns the
- * time without starting a verification. `clock.read()` puts the verified time into `clock.reading`, or returns false if
- * a verification must finish first.
+ * The leader fires timers only by a clock that it has verified with the other members.
  *
  * One alarm drives all of this. It runs `advance` when the earliest timer is due, and whenever something has changed.
  */
@@ -64,7 +60,7 @@ export class Timers {
     this.alarm = parts.member.alarm(() => this.advance())
   }
 
-  /** Subscribes to every change that can give the leader work. `alarm.soon` schedules a call of `advance`. */
+  /** Subscribes to every change that can give the leader work. */
   start(): void {
     const { state, signals, machine } = this.parts
     for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.alarm.soon)

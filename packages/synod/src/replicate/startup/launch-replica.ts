@@ -54,7 +54,7 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
       onHalt(reason)
     },
     electionTimeout,
-    // Finds out which member of which cluster this is. `ports` gives access to its disk and the rest of the platform.
+    // Finds out which member of which cluster this is.
     identify: async (ports) => {
       const { signing } = options
       const join = readSwitch('join', options.join)
@@ -62,7 +62,6 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
     },
     keys: ({ self }) => keys && keysOfMember(keys, node, self),
     release: () => replica?.machine.close(),
-    // `parts` has the member's ports and settings. `enter` wraps calls into the member, and halts it if one throws.
     assemble: async (parts, enter) => {
       const fileNames = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
       if (isError(fileNames)) throw fileNames
@@ -76,7 +75,6 @@ export async function launchReplica<State, Command, Result, Piece, Effect>(
         engine,
         code: machineCode,
         loadsInSteps: true,
-        // Checks the signature on a client's batch of calls.
         verifyBatch: batchVerifier(parts.settings.cluster),
         directory: dataDirectories.nativePath(data),
         markKind: (kind) => markKind(parts.ports, kind),

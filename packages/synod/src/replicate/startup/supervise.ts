@@ -2,8 +2,6 @@ import type { Halt, Logger } from '../../core/index.ts'
 import { keepState } from '../agreement/kept-state.ts'
 import type { Replica } from '../replica.ts'
 
-// Cleans up after a member that _halts_: it stops by itself, for example after a disk failure or a divergence.
-
 /**
  * Waits until the member stops. If it has halted by itself, releases its resources with `close`, and reports the
  * reason. `halted` resolves with that reason. If the user closes the member, `replica.closed` resolves with undefined.

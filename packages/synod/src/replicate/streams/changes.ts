@@ -8,7 +8,6 @@ interface ChangesParts {
   readonly member: Pick<LocalMember, 'isNewCluster'>
   readonly machine: Pick<MachineState, 'storage' | 'awaitsMigration'>
   readonly replay: Pick<MachineMember['replay'], 'hasRestoredData'>
-  /** Where the member is in its life, such as 'catchingUp'. This is not the state of the user's machine. */
   readonly state: ReplicaState
   readonly signals: Signals
 }
@@ -40,7 +39,6 @@ export class Changes {
     state.changed.on(() => this.catchUpReaders())
   }
 
-  /** `awaitsMigration` means that the machine's state has a version that this member's code cannot run. */
   private get isReadable(): boolean {
     const { state, machine } = this.parts
     return state.allows.localReads && !machine.awaitsMigration

@@ -20,7 +20,6 @@ export function closable<Item>(
   else signal?.addEventListener('abort', close)
 
   const items = closeAfter(open(controller.signal), close)
-  // `interruptible` makes `return()` and `throw()` call `close` first.
   return interruptible(items, close)
 }
 

@@ -18,9 +18,7 @@ interface EventsParts {
   /** The underlying member, whose status and health the events describe. */
   readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
   readonly state: ReplicaState
-  /** `obstacle` is a text that says why calls must wait. */
   readonly transitions: Pick<Transitions, 'obstacle'>
-  /** `events` describes the cluster's version of the user's state machine. */
   readonly versionSwitch: Pick<VersionSwitch, 'events'>
   readonly signals: Signals
 }
@@ -31,7 +29,6 @@ interface EventsParts {
  */
 export class Events {
   private readonly parts: EventsParts
-  /** `alarm.soon` schedules a call of `update`. */
   private readonly alarm: Alarm
   /** A feed passes each event to all of its readers. This one has only the leader and this member's readiness. */
   private readonly feed = new Feed<ReplicatedEvent>()

@@ -48,7 +48,6 @@ export class Feed<Item> {
    * `firstItems` returns at the moment when the reader first asks for one.
    */
   from(firstItems: () => Item[], signal: AbortSignal | undefined): AsyncGenerator<Item, void, void> {
-    // `closable` aborts `closed` when `signal` is aborted, or when the reader leaves, even while it waits for an item.
     return closable(signal, (closed) => this.read(firstItems, closed))
   }
 

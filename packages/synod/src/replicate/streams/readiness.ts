@@ -6,11 +6,8 @@ import type { Transitions } from '../transitions.ts'
 import type { ReplicatedEvent } from './event-types.ts'
 
 interface ReadinessParts {
-  /** The member whose readiness is checked. `applied` is the index of the last log entry that it has applied. */
   readonly watched: Pick<MachineMember, 'applied' | 'reads' | 'health'>
-  /** The member's current phase, such as `catchingUp` or `serving`. */
   readonly state: ReplicaState
-  /** Its `obstacle` says in words why calls must wait, if they must. */
   readonly transitions: Pick<Transitions, 'obstacle'>
 }
 

@@ -92,7 +92,6 @@ export class Subscriptions {
     const { member, machine, state } = this.parts
     // A member that is catching up would start the subscription in the past, unless its cluster is new and has no past.
     const isCurrent = state.allows.localReads && (state.name !== 'catchingUp' || member.isNewCluster)
-    // `refusal` is undefined until the member stops.
     return isCurrent ? machine.position : member.refusal
   }
 
@@ -123,7 +122,6 @@ export class Subscriptions {
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
 
     const start = after === undefined ? this.waitForStartingPosition() : Promise.resolve(after)
-    // The signal `closed` is aborted when the caller's own signal is, or when the caller closes the generator.
     return closable(signal, (closed) => this.streamEvents(start, closed, decode))
   }
 
@@ -198,7 +196,6 @@ export class Subscriptions {
     const { member, machine } = this.parts
     for (;;) {
       const read = await member.read(() => machine.position)
-      // `read.state` is what the function above has returned.
       if (!isError(read)) return read.state
       if (this.mustStopDelivering(signal)) return asRejected(read)
       await this.waits.sleep(retryMs, signal)

@@ -9,7 +9,6 @@ import { commonLevelOf } from './level-support.ts'
 interface AdvertisementParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
-  /** The user's state machine, in all the versions that this process has. */
   readonly code: MachineCode
   /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
@@ -36,7 +35,6 @@ export class Advertisement {
   /** Whether this member withholds its consent to a higher cluster level. */
   private isHolding: boolean
   private readonly parts: AdvertisementParts
-  /** `alarm.soon()` calls `publish` once the current event has been handled. */
   private readonly alarm: Alarm
   /** The features that were published last, joined by commas. */
   private lastPublished = ''
@@ -45,7 +43,6 @@ export class Advertisement {
     this.parts = parts
     this.versions = parts.code.versions
     this.isHolding = parts.holdUpgrade
-    // A member may be called only from within one of its own events, which `enter` begins.
     this.alarm = parts.member.alarm(() => parts.member.enter(() => this.publish()))
 
     // Publish at once, before the member opens. Metadata without features would look like that of an earlier release.

@@ -24,11 +24,9 @@ interface LevelRaiserParts {
   >
   readonly machine: Pick<MachineState, 'level' | 'commands' | 'isUnused'>
   readonly signals: Signals
-  /** Tells the other members whether this one consents to a raise. `setHolding(true)` withholds that consent. */
   readonly advertisement: Pick<Advertisement, 'setHolding'>
   /** The option with which an operator prevents the automatic raise. A member that has it is said to "hold". */
   readonly holdUpgrade: boolean
-  /** Whether the cluster runs PBFT, in which no single member is trusted. */
   readonly isByzantine: boolean
   /**
    * Whether the raise cannot wait for unhealthy members. That is the case after a restore from a backup, when the
@@ -60,9 +58,7 @@ const unknownMemberTimeouts = 2
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
-  /** Tells which levels the members support, and which members hold. `commonLevel` is the highest that all support. */
   private readonly levels: MemberLevels
-  /** Schedules a call of `advance`: `soon` in a microtask, and `at` at a given time. */
   private readonly alarm: Alarm
   /** Number of calls of `finalize` in progress. */
   private finalizeCalls = 0
@@ -147,7 +143,6 @@ export class LevelRaiser {
   private updateDueTime(): number {
     const { member } = this.parts
     const { committedMembership } = member.status
-    // `mayRaise` says whether most voters have also published their consent to the target level.
     if (!this.isImminent || !mayRaise(committedMembership, this.target)) {
       this.possibleSince = undefined
       return Infinity

@@ -4,8 +4,6 @@
  * _features_. A feature is a prefix followed by a value. This module reads those values from the membership, whose
  * `contacts` have each member's metadata.
  *
- * `perMembership` wraps a function, and caches its result until the membership changes.
- *
  * @module
  */
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'

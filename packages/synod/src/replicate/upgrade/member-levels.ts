@@ -6,8 +6,7 @@ import { isHolding, levelSupport } from './level-support.ts'
 type ObservingMember = Pick<LocalMember, 'self' | 'status' | 'greetedAsEarliest'>
 
 /**
- * What this member knows about the cluster levels that the members support. The _cluster level_ says which of Synod's
- * formats and rules are in force, and `newestLevel` is the highest level of this release.
+ * What this member knows about the cluster levels that the members support.
  *
  * Each member publishes its highest level in the membership. A change of the membership may be in flight, so both the
  * newest and the committed one are consulted, and the more cautious answer counts.

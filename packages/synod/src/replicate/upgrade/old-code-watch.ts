@@ -11,9 +11,7 @@ interface OldCodeWatchParts {
     LocalMember,
     'self' | 'status' | 'now' | 'alarm' | 'enter' | 'halt' | 'read' | 'electionTimeout' | 'isUnreachable'
   >
-  /** The user's state machine, as this member was started with it. */
   readonly code: MachineCode
-  /** The replicated state. Its `version` is the one that the cluster runs. */
   readonly machine: Pick<MachineState, 'version' | 'awaitsMigration'>
   readonly signals: Signals
 }
@@ -36,7 +34,6 @@ const graceTimeouts = 10
  */
 export class OldCodeWatch {
   private readonly parts: OldCodeWatchParts
-  /** Runs `advance` later: `soon`, `at` a time, or `after` a delay. */
   private readonly alarm: Alarm
   /** Since when there have been peers with the old code. */
   private seenSince: number | undefined
@@ -58,10 +55,8 @@ export class OldCodeWatch {
   private get peersWithOldCode(): NodeId[] {
     const { member, machine, code } = this.parts
     const { membership, leader } = member.status
-    // `awaitsMigration` is the situation described above: this code can only migrate the state, and cannot run it.
     if (!machine.awaitsMigration || leader === undefined) return []
 
-    // Each member announces the versions that its code has. `supportersOf` lists the voters that have a given one.
     const upgraded = new Set(code.versions.flatMap((version) => supportersOf(membership, version)))
     return supportersOf(membership, machine.version).filter(
       (voter) => voter !== member.self && !upgraded.has(voter) && !member.isUnreachable(voter),

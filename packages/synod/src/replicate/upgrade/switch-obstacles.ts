@@ -22,8 +22,7 @@ export type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migrati
  * errors. `SwitchConditions` makes the decision itself.
  *
  * Each member _advertises_ in the membership which versions its code has. A _blocker_ is a member that prevents the
- * switch, normally a voter whose code lacks the version. _Dialects_ are versions of the machine's library, such as
- * SQLite, that are known to behave differently.
+ * switch, normally a voter whose code lacks the version.
  *
  * `status.membership` is the newest membership, which `SwitchConditions` checks. `VersionSwitch` requires that
  * `status.committedMembership` allows the switch too. The two differ only while a membership change is uncommitted.
@@ -89,7 +88,6 @@ export class SwitchObstacles {
         `${failedMigration.reason}. Fix it, or start the members with the previous code`
       )
 
-    // `awaitsMigration` says that the cluster has data in an old version, which this code can migrate but not run.
     if (machine.awaitsMigration && obstacle !== undefined)
       return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${obstacle.reason}`
 

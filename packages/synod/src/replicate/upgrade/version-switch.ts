@@ -40,7 +40,6 @@ interface VersionSwitchParts {
   >
   readonly signals: Signals
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
-  /** The versions to which this member has told the others that it would switch. */
   readonly advertisement: Pick<Advertisement, 'versions' | 'withdraw'>
   /** Raises the cluster level, which enables newer rules of Synod. A migration may depend on those rules. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
@@ -62,7 +61,6 @@ export class VersionSwitch {
   private readonly parts: VersionSwitchParts
   private readonly conditions: SwitchConditions
   private readonly obstacles: SwitchObstacles
-  /** Calls `advance`. */
   private readonly alarm: Alarm
   private isProposing = false
   /** The earliest time for the next proposal. */
@@ -98,7 +96,6 @@ export class VersionSwitch {
     if (this.isProposing || levelRaiser.isImminent) return
 
     // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.
-    // `maySwitch` says that there is no blocker, and that a majority of the voters is known to have the version.
     const { membership, committedMembership } = member.status
     const version = advertisement.versions.findLast(
       (candidate) =>
@@ -123,8 +120,6 @@ export class VersionSwitch {
     const kind = present(code.kinds.get(version), 'each version has a kind')
     const isAllowed = !isError(read) && isStillWanted && this.conditions.allowSwitchTo(version, kind)
 
-    // The migration needs the time. `clock.read()` sets `clock.reading`, or returns false if this member's clock has to
-    // be verified first.
     const awaitsClock = isAllowed && !clock.read()
     if (isAllowed && !awaitsClock) {
       const execution = this.executionAt(version)
@@ -215,7 +210,6 @@ export class VersionSwitch {
   /** Returns the error for a call that has waited in vain for the cluster to leave this version. */
   private stuckAtVersion(version: number): Rejected {
     const { member, code } = this.parts
-    // `refusal` is set if the member has stopped.
     if (member.refusal !== undefined) return member.refusal
     if (!this.isReady) return new Rejected(this.whyNotReady(), { code: 'no-leader' })
 

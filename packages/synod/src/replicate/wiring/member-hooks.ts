@@ -15,10 +15,7 @@ import type { Changes } from '../streams/changes.ts'
 import type { Subscriptions } from '../streams/subscriptions.ts'
 import type { LevelRaiser } from '../upgrade/level-raiser.ts'
 
-// A process that calls `replicate` has two layers. The inner one, the _member_, handles the log, the disk and the
-// peers. The outer one, the _replica_, serves the user's calls and compares its state with that of its peers.
-//
-// This file has the callbacks through which the member reaches the replica. The member calls them while it handles an
+// The callbacks through which the member reaches the replica around it. The member calls them while it handles an
 // event, so they must not call it back.
 
 /** The parts that run inside the member. */
@@ -45,10 +42,7 @@ export interface OuterParts {
 }
 
 const nothing = (): void => undefined
-/**
- * A log entry is a list of operations. Each is submitted with a _context_, which receives its outcome. Nobody waits for
- * the `inputs` operation that `preface` adds, so its context ignores the outcome.
- */
+/** Nobody waits for the `inputs` operation that `preface` adds, so its context ignores the outcome. */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
 export function hooksOf(

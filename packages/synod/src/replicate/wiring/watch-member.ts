@@ -2,8 +2,8 @@ import type { MachineMember } from '../base/local-member.ts'
 import type { Signals } from '../base/signals.ts'
 
 /**
- * Turns changes in the member into signals. After each _tick_, in which the member has handled a batch of events, this
- * compares the member with how it was before, and emits `statusChanged` or `healthChanged` if it differs.
+ * Turns changes in the member into signals. After each tick, this compares the member with how it was before, and emits
+ * `statusChanged` or `healthChanged` if it differs.
  */
 export function watchMember(member: MachineMember, signals: Signals): void {
   let lastStatus: Status | undefined

@@ -66,7 +66,7 @@ export class ClusterIdentity {
     this.histories.set(link.cluster, history)
     if (refuseIfOtherLineage(link, history.lineage)) return true
 
-    // Only a ready member's generation counts. `problem` says why a member cannot serve commands yet.
+    // Only a ready member's generation counts.
     if (problem !== undefined || generation === undefined) return false
 
     history.generation ??= generation

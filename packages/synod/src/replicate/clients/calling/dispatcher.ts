@@ -231,7 +231,6 @@ export class Dispatcher implements Transport {
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call
-    // `lowest` is the oldest unfinished command's number. The members may discard the outcomes of those before it.
     const { lowest } = this.sequences
     const timeLeft = Math.min(Math.max(0, Math.ceil(call.until - performance.now())), Number.MAX_SAFE_INTEGER)
     const request = { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft } as const

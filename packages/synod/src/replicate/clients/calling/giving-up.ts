@@ -5,8 +5,7 @@ import type { Router } from './router.ts'
 
 // When a client stops repeating a call, and the errors that it then reports.
 //
-// Each sending of a call is an _attempt_. A `Link` is the connection to one member, and its `status` is what that
-// member has reported about itself. A call's `link` is that of its attempt in flight, and is undefined if it has none.
+// Each sending of a call is an _attempt_.
 
 /**
  * An attempt is _overdue_ if its member has fallen silent after receiving it. The call is then repeated at another
@@ -47,7 +46,7 @@ export function timeoutFailure({ link, overdue, lastFailure }: Call, timeout: nu
 
 /**
  * Counts a lost connection against a call. `losses` counts all such connections, and `lostLeaders` names the leaders
- * that may have been running the command. The dispatcher gives the call up at `lossesMax` (5) or `lostLeadersMax` (2).
+ * that may have been running the command.
  */
 export function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status

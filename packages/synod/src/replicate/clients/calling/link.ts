@@ -228,7 +228,6 @@ export class Link {
       if (this.silence.isTooLong) return this.fallSilent()
     }
 
-    // `takePing` counts this tick, and returns true if a ping is due. An idle link pings less often.
     if (this.isWelcomed && this.silence.takePing(this.isIdle)) channel.send({ type: 'ping' })
   }
 

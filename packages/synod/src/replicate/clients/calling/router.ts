@@ -92,10 +92,7 @@ export class Router {
   private readonly welcomed = new Set<Link>()
   /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
-  /**
-   * Keeps the client with one cluster. `refuseIfForeign` closes a link to another cluster, and `refuseIfOtherHistory`
-   * one to a cluster that has since lost data. Both return whether they have closed it.
-   */
+  /** Keeps the client with one cluster. */
   private readonly cluster: ClusterIdentity
   /** The status from which the addresses were last learned. Undefined if the client has never reached a member. */
   private learnedStatus: Link['status'] | undefined

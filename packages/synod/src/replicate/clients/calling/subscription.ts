@@ -32,8 +32,6 @@ export class RemoteSubscriptions {
     if (after !== undefined && (typeof after !== 'string' || after.length > positionLengthMax))
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
 
-    // `closable` runs the callback at once. It aborts `unsubscribed` when the caller aborts `signal` or stops
-    // iterating.
     return closable(signal, (unsubscribed) => {
       const start = after ?? this.requestCurrentPosition(unsubscribed)
       return this.eventsAfter(start, unsubscribed)

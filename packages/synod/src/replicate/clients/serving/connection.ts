@@ -124,7 +124,7 @@ export class Connection {
     if (channel.hasReceived && this.clientId !== undefined) {
       channel.hasReceived = false
       this.silentTicks = 0
-      // `commands` is the number of commands that the member has applied. The client needs it to retry safely.
+      // The client needs it to retry safely.
       channel.send({ type: 'alive', commands: this.parts.service.commands })
     } else {
       this.silentTicks++

@@ -13,9 +13,7 @@ import type { Share } from './share.ts'
 interface ServedCallsParts {
   /** Carries out the calls on this member. All connections use the same one. */
   readonly service: Service
-  /** The memory that the member spends on all its clients. */
   readonly budget: Budget
-  /** This connection's part of the budget. Its methods make a call wait while there is no space. */
   readonly share: Share
   /** Sends a message about the call with this ID to the client. */
   readonly respond: (type: 'item' | 'result' | 'error', id: number, value: string) => void

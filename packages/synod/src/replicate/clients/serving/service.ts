@@ -13,7 +13,6 @@ export type AdminHandlers = Readonly<Record<string, (input: unknown, signal: Abo
 
 interface ServiceParts {
   readonly cluster: string
-  /** This member's copy of the state machine. Its `local` is the member that takes part in the consensus. */
   readonly replica: Replica
   /** Runs commands and queries. Its argument `'client'` marks a call that has come from a client's connection. */
   readonly calls: Calls
@@ -119,7 +118,6 @@ function statusReader({ local, machine, events, execution }: Replica): () => Mem
 
   return () => {
     const { committedMembership, leader: leaderId, term } = local.status
-    // Clients know members by name, and `nameIn` takes the name from a member's ID.
     const leader = leaderId === undefined ? undefined : nameIn(leaderId)
     // Why the member cannot serve commands now, if it cannot.
     const { problem } = events

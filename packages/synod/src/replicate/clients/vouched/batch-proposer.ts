@@ -27,9 +27,7 @@ const lengthInFlightMax = 16 * 2 ** 20
  * A batch may safely enter the log twice. The client has numbered its batches, so each is still applied only once.
  */
 export class BatchProposer {
-  /** The parts of this member: `local` submits operations to the log, and `state` says what it can do right now. */
   private readonly replica: Replica
-  /** Calls `proposeWaiting` later: `soon` in a microtask, and `after` with a timer. */
   private readonly alarm: Alarm
   private readonly waiting = new Queue<Proposable>()
   private inFlight = 0
@@ -55,8 +53,6 @@ export class BatchProposer {
         // finished proposal calls this method again.
         if (this.inFlight >= batchesPerEntryMax || this.lengthInFlight >= lengthInFlightMax) return
 
-        // A batch of commands is proposed with the current time, which `clock.read` stores in `clock.reading`. It
-        // returns false instead while this member's clock must first be compared with those of the other members.
         const isReady = state.allows.calls && (batch.about !== 'commands' || clock.read())
         if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)

@@ -13,9 +13,7 @@ import type { Question } from './statements.ts'
 export interface LaneParts {
   /** Which calls this lane carries. */
   readonly about: 'commands' | 'queries'
-  /** The connections to all members. A `Link` is the connection to one of them. */
   readonly panel: Panel
-  /** Chooses the member that is asked to propose a batch. */
   readonly proposers: ProposerChoice
   /**
    * Encodes a batch of calls as the request, or _question_, that the members get. `sequence` is the batch's number, and

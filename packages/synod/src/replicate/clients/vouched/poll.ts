@@ -25,8 +25,8 @@ const retryMs = 200
  * members may be faulty, so an outcome is proven by f + 1 equal answers. The owner of the poll is told of each answer,
  * and then checks each call with `findingOf`.
  *
- * A `Link` is the connection to one member. Every member is asked for the outcomes, and some are also asked to propose
- * the batch, which gets it into the log. Only the answers of the voters count, whose public keys are in `panel.voters`.
+ * Every member is asked for the outcomes, and some are also asked to propose the batch, which gets it into the log.
+ * Only the answers of the voters count, whose public keys are in `panel.voters`.
  */
 export class Poll {
   readonly question: Question

@@ -9,9 +9,6 @@ import { eventIn, writeEventsQuestion } from './questions.ts'
 import { newNonce, questionOf, type Answer } from './statements.ts'
 import { agreedIn, tally } from './tally.ts'
 
-// A client of a PBFT cluster sends each request, called a _question_, to every member, and gets signed _answers_. A
-// `Link` is its connection to one member. The `Panel` holds all links, and drops the answers with a bad signature.
-
 /**
  * What one member claims the next events to be. The member's answer is a list of text fields. Each field is either an
  * event, written as `POSITION TEXT`, or a rejection, which says that the member cannot continue from the position that
@@ -63,7 +60,7 @@ export class VouchedEvents {
    */
   next(): Emitted<unknown> | undefined {
     const { voters } = this.panel
-    // Each claim is one vote for the next field. `agreedIn` returns the field that has f + 1 votes, if there is one.
+    // Each claim is one vote for the next field.
     const nextFields = Array.from(this.claims, ([key, { fields, cursor }]) => [key, fields[cursor]] as const)
     const field = agreedIn(tally(nextFields, voters), voters)
     if (field === undefined) return undefined

@@ -43,7 +43,6 @@ export class Witness {
   private readonly proposer: BatchProposer
   /** Runs a batch of queries at its place in the log, so that all members compute the same results. */
   private readonly queries: OrderedQueries
-  /** `alarm.soon` makes the witness look at all waiters again, once the member has finished its current event. */
   private readonly alarm: Alarm
   /** Caches the outcomes of the latest batches, by digest. */
   private readonly recent = new RecentOutcomes()
