@@ -110,7 +110,8 @@ export class DivergedHalt {
     const isRestartEnough = mayBeDueToNewCode && !mayBeOnDisk
     if (!isRestartEnough) return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
-    // With only `hasNeverServed`, the member's logged report may come from this run, and so describe the wrong state.
+    // With only `hasNeverServed`, the member's logged report may come from this incarnation, and so describe the
+    // wrong state.
     // The next start must ignore that report, or the correct state would seem to have changed in the restart.
     if (!hasChangedInRestart) guard.discardReports(member.applied)
     // After its restart, the member serves no calls until a majority confirms its state.

@@ -22,14 +22,14 @@ interface HintsParts {
  */
 export class Hints {
   private readonly parts: HintsParts
-  /** The runtime of this member's previous run. If it has changed, a replay may compute other results than that run. */
+  /** The runtime of this member's previous incarnation. If it has changed, a replay may compute other results. */
   private earlierRuntime: string | undefined
 
   constructor(parts: HintsParts) {
     this.parts = parts
 
     const { member, signals } = parts
-    // When the member has just read its directory, the membership still has what the previous run has published.
+    // When the member has just read its directory, the membership still has what the previous incarnation has published.
     signals.opened.on(() => (this.earlierRuntime = runtimeOf(member.status.membership, member.self)))
   }
 

@@ -24,7 +24,7 @@ function applyChangedCode(count: number, command: number): number {
 
 /** Returns a member that is blocked at `throwingCommand`. The guard calls `wake` when the member may continue. */
 function blockedMember() {
-  // The previous run records the checksum of its code when it runs its first command.
+  // The previous incarnation records the checksum of its code when it runs its first command.
   const previous = new GuardedProcess({ codeSum: 1 })
   previous.run(1)
 

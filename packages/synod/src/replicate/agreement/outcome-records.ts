@@ -76,7 +76,7 @@ export function readRecords(
     const expected = input.u32()
     const body = input.bytes()
     checksum = ports.checksum(body, checksum)
-    // A run of zeros reads as an empty record, and at the start of the file its checksum would match.
+    // A stretch of zeros reads as an empty record, and at the start of the file its checksum would match.
     if (checksum !== expected || body.length === 0) throw new Malformed('a record has the wrong checksum')
     // The version is checked after the checksum, so that a damaged file is not mistaken for one of another release.
     if (foundVersion !== version) {

@@ -36,7 +36,7 @@ export class Quarantine {
   doubt: Doubt | undefined
   /** Whether the state came from a peer, and has not been confirmed since. */
   isCopy = false
-  /** Whether this process has called `haltUntilRepaired`. The quarantine file of an earlier run does not set it. */
+  /** Whether this incarnation has called `haltUntilRepaired`. The quarantine file of an earlier one does not set it. */
   hasHaltedForRepair = false
   private readonly ports: Pick<Ports, 'disk' | 'log'>
   private readonly haltMember: (reason: Halt) => void

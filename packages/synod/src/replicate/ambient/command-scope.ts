@@ -43,11 +43,11 @@ export function rewindCommand(): void {
 export function withInputs(inputs: CommandInputs, change: () => unknown): unknown {
   if (isFrozen) return change()
 
-  // The caller has not installed the stand-ins for a batch of commands, so install them for this command alone.
+  // The caller has not installed the stand-ins for a whole step, so install them for this command alone.
   if (!areStandInsInstalled) return withStandIns(() => withInputs(inputs, change))
 
-  // An earlier command of this batch may have assigned to `Date` or `Math.random`. Undo that: members split the log
-  // into different batches, so the assignment would otherwise affect this command on some members and not on others.
+  // An earlier command of this step may have assigned to `Date` or `Math.random`. Undo that: members split the log
+  // into different steps, so the assignment would otherwise affect this command on some members and not on others.
   if (globalThis.Date !== standIns.date || Math.random !== standIns.random) installStandIns()
 
   runningCommand = new Draws(inputs)
@@ -60,7 +60,7 @@ export function withInputs(inputs: CommandInputs, change: () => unknown): unknow
 
 /**
  * Runs `work` with the stand-ins installed, and then restores the originals. Swapping the globals costs more than a
- * small command does, so `work` usually applies a whole batch of commands.
+ * small command does, so `work` usually is a whole step of the machine, with many commands.
  */
 export function withStandIns<Result>(work: () => Result): Result {
   if (isFrozen || areStandInsInstalled) return work()

@@ -34,7 +34,7 @@ export interface DirectoryBackup {
 }
 
 /** The replay yields to the event loop after this long. */
-const replaySliceMs = 15
+const timeSliceMs = 15
 /**
  * The machine runs its callbacks through `enter`, with which a running member catches their exceptions. No member runs
  * during a recovery, so the callbacks are simply called.
@@ -161,26 +161,26 @@ export class Recovery {
     return log
   }
 
-  /** Applies the entries after the index `loadedIndex`. It works in slices, between which the event loop runs. */
+  /** Applies the entries after the index `loadedIndex`. The event loop runs between its time slices. */
   private async replay(log: Salvaged, loadedIndex: number): Promise<void> {
     const { machine } = this
     const entries = entriesOf(log)
     this.announceAsDecided(entries)
 
-    const slices = new ReplaySlices()
+    const timeSlices = new TimeSlices()
     const noWaitingCallers = undefined
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
       // `applyInSteps` takes the entry's first step, and `proceed` each further one. Both return true if more remain.
-      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, slices)
+      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, timeSlices)
 
-      // Pause if the machine has stopped within the entry, or if the entry has used up the slice.
-      while (isUnfinished || slices.isSliceOver) {
+      // Pause if the machine has stopped within the entry, or if the entry has used up the time slice.
+      while (isUnfinished || timeSlices.isSliceOver) {
         this.haltIfWaitingForVotes()
         this.throwIfHalted()
         await nextTick()
-        slices.beginSlice()
-        if (isUnfinished) isUnfinished = machine.proceed(slices)
+        timeSlices.beginSlice()
+        if (isUnfinished) isUnfinished = machine.proceed(timeSlices)
       }
     }
   }
@@ -206,16 +206,16 @@ export class Recovery {
 }
 
 /** Tells the machine when to pause within a long entry, so that the event loop gets to run. */
-class ReplaySlices {
-  /** No slice has begun at first. The replay begins one after each pause. */
-  private sliceEndsAt = 0
+class TimeSlices {
+  /** No time slice has begun at first. The replay begins one after each pause. */
+  private endsAt = 0
 
   get isSliceOver(): boolean {
-    return performance.now() >= this.sliceEndsAt
+    return performance.now() >= this.endsAt
   }
 
   beginSlice(): void {
-    this.sliceEndsAt = performance.now() + replaySliceMs
+    this.endsAt = performance.now() + timeSliceMs
   }
 
   /**

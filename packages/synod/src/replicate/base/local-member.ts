@@ -97,7 +97,7 @@ export class LocalMember {
     return this.member.applied
   }
 
-  /** Counts the member's starts: 1 in its first run, and 0 before it has read its directory. */
+  /** Counts the member's starts: 1 in its first incarnation, and 0 before it has read its directory. */
   incarnation(): number {
     // The member numbers its proposals. Such a number is (the count of its starts) × 2^32 + (a counter).
     return Math.floor(this.member.nextSequence() / 2 ** 32)

@@ -68,7 +68,7 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     awaitingUpgrade: `it has caught up, and ${upgradeDue}`,
     comparing: `it has caught up, and ${awaitsConfirmation}`,
     serving: 'it has caught up, and has no data to compare',
-    disputed: `an earlier run has ended in this state, or ${differenceFound}`,
+    disputed: `an earlier incarnation has ended in this state, or ${differenceFound}`,
     repairing: 'a repair has left the file `repairing`',
     closing: closedMeanwhile,
     stopped: memberStopped,

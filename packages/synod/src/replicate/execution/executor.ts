@@ -47,7 +47,7 @@ const replayDelayFactor = 3
 const busyMs = 2
 
 export class Executor {
-  /** A random number that distinguishes this executor from those of other processes. `lastStamp` starts here. */
+  /** A random number that distinguishes this executor from those of other members and incarnations. */
   readonly id: number
   private readonly parts: ExecutorParts
   private readonly member: ExecutorParts['member']
@@ -394,10 +394,10 @@ function isVoidAfterApplying(operation: JobOperation, state: ReplicatedMachine['
 }
 
 /**
- * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which the stamps of one process count up.
+ * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which the stamps of one executor count up.
  *
  * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
- * count. They also leave 2⁵¹ safe integers above them, which would take a process centuries to use up.
+ * count. They also leave 2⁵¹ safe integers above them, which would take it centuries to use up.
  */
 function firstStampFrom(seed: string): number {
   // 13 hexadecimal digits are 52 bits.

@@ -49,8 +49,8 @@ interface ReceivedAttempt {
  * Suppose that the network delivered an attempt twice, and that the first copy was accepted. Refusing the second copy
  * would then be a false promise. So the intake ignores an attempt unless it is sure to be the first to see it:
  *
- * - The attempt must be addressed to the last term in which this process has led. An attempt for another term may have
- *   been accepted by another leader, or by this member before a restart.
+ * - The attempt must be addressed to the last term in which this incarnation has led. An attempt for another term may
+ *   have been accepted by another leader, or by this member before a restart.
  * - Its number must be higher than all that have arrived from its sender in that term.
  */
 export class Intake {
@@ -61,7 +61,7 @@ export class Intake {
   private readonly out = new Writer(256)
   /** The calls that were accepted, and are not yet applied or dropped. */
   private readonly jobs = new CallMap<CallJob>()
-  /** The last term in which this process was seen to lead. */
+  /** The last term in which this incarnation was seen to lead. */
   private ledTerm: Term | undefined
   /** For each sender's session, the highest attempt number that has arrived in `ledTerm`. */
   private readonly highestAttempts = new Map<number, number>()

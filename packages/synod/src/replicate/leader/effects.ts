@@ -38,7 +38,7 @@ const unrecordedMax = 5000
 /** Once an effect has failed this often, each failure is reported as an event. */
 const failuresBeforeReport = 3
 /** A `perform` that never waits must not block the event loop for longer than this. */
-const sliceMs = 10
+const timeSliceMs = 10
 
 /**
  * A command can request an _effect_: work outside the state machine, such as sending an email. This class does that
@@ -82,7 +82,7 @@ export class Effects<Effect> {
   private readonly retries = new RetrySchedule()
 
   /** When `beginMore` must yield to the event loop. */
-  private sliceEnd = 0
+  private timeSliceEnd = 0
   /** When `advance` last ran. Whatever was due by then has been dealt with, and needs no alarm. */
   private advancedAt = 0
 
@@ -126,7 +126,7 @@ export class Effects<Effect> {
 
     this.calls.freeHeldPlacesIfDue()
     this.scan ??= machine.effects.keys()
-    this.sliceEnd = member.now() + sliceMs
+    this.timeSliceEnd = member.now() + timeSliceMs
     this.reportIfBlocked()
     this.beginMore()
   }
@@ -177,7 +177,7 @@ export class Effects<Effect> {
     const { member, machine } = this.parts
     while (this.mayBegin) {
       const now = member.now()
-      if (now >= this.sliceEnd) return this.alarm.after(0)
+      if (now >= this.timeSliceEnd) return this.alarm.after(0)
 
       const id = this.retries.takeDue(now) ?? this.nextInScan()
       if (id === undefined) break
@@ -216,7 +216,7 @@ export class Effects<Effect> {
       await this.record(id)
       this.forget(id)
       // The event loop has had a turn while the record was committed, so a new time slice begins.
-      this.sliceEnd = this.parts.member.now() + sliceMs
+      this.timeSliceEnd = this.parts.member.now() + timeSliceMs
     } catch (error) {
       this.parts.log.warn('an effect failed and will be retried', { id, error })
       if (this.leadership === leadership) this.pause(id, effect, error)

@@ -21,10 +21,10 @@ interface TimersParts {
   readonly log: Logger
 }
 
-/** Due timers are fired in batches, whose size adapts within these limits. */
-const batchSize = { min: 8, max: 1024 }
+/** Due timers are fired in groups, whose size adapts within these limits. */
+const groupSize = { min: 8, max: 1024 }
 /**
- * Callers' commands wait behind a batch. So if a batch takes this much longer than the fastest, the next is smaller.
+ * Callers' commands wait behind a group. So if a group takes this much longer than the fastest, the next is smaller.
  */
 const toleratedDelayMs = 25
 /** Timers follow the wall clock, which can jump without affecting an alarm. So the leader wakes at least this often. */
@@ -150,7 +150,7 @@ export class Timers {
     this.isBusy = true
     const operation = this.neededSuspendOrResume()
     const hasSucceeded =
-      operation === undefined ? await this.fireBatches() : !isError(await this.parts.member.submit(operation))
+      operation === undefined ? await this.fireInGroups() : !isError(await this.parts.member.submit(operation))
     this.isBusy = false
 
     if (hasSucceeded) this.alarm.soon()
@@ -158,13 +158,13 @@ export class Timers {
   }
 
   /**
-   * Fires the due timers in batches, whose size doubles while they stay fast. Returns false if an operation has failed.
+   * Fires the due timers in groups, whose size doubles while they stay fast. Returns false if an operation has failed.
    */
-  private async fireBatches(): Promise<boolean> {
+  private async fireInGroups(): Promise<boolean> {
     const { member, execution } = this.parts
     let fastest = Infinity
 
-    let count = this.countDue(batchSize.min)
+    let count = this.countDue(groupSize.min)
     while (count > 0 && this.neededSuspendOrResume() === undefined) {
       const began = member.now()
       const hasFired = await execution.current.fire(count)
@@ -174,7 +174,7 @@ export class Timers {
       fastest = Math.min(fastest, took)
       const wasSlow = took > fastest + toleratedDelayMs
       const nextSize = wasSlow ? Math.floor(count / 2) : 2 * count
-      count = this.countDue(Math.max(batchSize.min, Math.min(nextSize, batchSize.max)))
+      count = this.countDue(Math.max(groupSize.min, Math.min(nextSize, groupSize.max)))
     }
     return true
   }

@@ -36,7 +36,7 @@ interface SubscriptionsParts {
 }
 
 /** A subscriber with a backlog pauses once it has blocked the event loop for this long. */
-const sliceMs = 25
+const timeSliceMs = 25
 
 /**
  * Implements `subscribe`, which streams the events that commands emit. It serves this member's own callers and its
@@ -139,7 +139,7 @@ export class Subscriptions {
     // A failure means that the signal was aborted or the member has stopped. The loop below does not run then, so the
     // empty position is never used.
     let position = typeof startOrFailure === 'string' ? startOrFailure : ''
-    let sliceBegan = member.now()
+    let timeSliceBegan = member.now()
 
     while (!this.mustStopDelivering(signal)) {
       for (const next of await this.eventsAfter(position, signal)) {
@@ -149,11 +149,11 @@ export class Subscriptions {
       }
 
       // A subscriber that is behind never has to wait for events, so it would keep the event loop to itself. Make it
-      // pause after each time slice. Without a backlog, it waits for the next event anyway, and a new slice begins.
+      // pause after each time slice. Without a backlog, it waits for the next event anyway, and a new one begins.
       const hasBacklog = machine.position !== position
-      if (hasBacklog && member.now() - sliceBegan < sliceMs) continue
+      if (hasBacklog && member.now() - timeSliceBegan < timeSliceMs) continue
       if (hasBacklog) await this.waits.sleep(0, signal)
-      sliceBegan = member.now()
+      timeSliceBegan = member.now()
     }
 
     // Unless the signal was aborted, the member has stopped. Wait for `end`, which tells whether that is an error.

@@ -124,7 +124,7 @@ export class Connection {
     if (channel.hasReceived && this.clientId !== undefined) {
       channel.hasReceived = false
       this.silentTicks = 0
-      // The client needs it to retry safely.
+      // The client needs the number of applied commands to retry safely.
       channel.send({ type: 'alive', commands: this.parts.service.commands })
     } else {
       this.silentTicks++

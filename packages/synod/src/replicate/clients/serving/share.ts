@@ -36,7 +36,7 @@ const smallSize = 2048
  * How long one connection's queries may run between two calls of `Share.tick`. Further queries wait, so that the member
  * can serve its peers.
  */
-const querySliceMs = 100
+const queryTimeSliceMs = 100
 
 /**
  * One connection's part of the `Budget`, the memory that a member spends on all its clients. This class adds the
@@ -101,7 +101,7 @@ export class Share implements Waiter {
   }
 
   get mayRunQuery(): boolean {
-    return !this.isCongested && this.queryMs < querySliceMs
+    return !this.isCongested && this.queryMs < queryTimeSliceMs
   }
 
   /** Counts a call until `finish`. Returns undefined if its input may be decoded now, or else a promise to wait for. */
@@ -162,7 +162,7 @@ export class Share implements Waiter {
     this.queryMs += milliseconds
   }
 
-  /** Called periodically by the connection. Gives its queries a new slice of time. */
+  /** Called periodically by the connection. Gives its queries a new time slice. */
   tick(): void {
     this.queryMs = 0
   }
