@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
+import { assert, hasGivenUp, isError, Rejected, Unknown, type Caller, type Failure } from '../../core/index.ts'
 import { encodeValue, fingerprintOf, isClientCall, isName, rejectionOf } from '../../machine/index.ts'
 import type { ClientCall, CommandRules, MachineState, Outcome, Thrown } from '../../machine/index.ts'
 import type { Rejections } from '../agreement/rejections.ts'
@@ -233,6 +233,7 @@ export class Proposer {
       const pending = this.unsent.shift()
       if (pending === undefined) return
       if (pending.isSettled) continue
+      assert(pending.numbered === undefined, 'a queued command has no number, so it cannot be applied under two')
 
       const rules = this.rulesFor(pending)
       if (rules === undefined) continue
@@ -268,6 +269,8 @@ export class Proposer {
 
   /** Starts an attempt, and returns the size of its operation. */
   private send(numbered: NumberedCommand): number {
+    assert(!numbered.isRetired, 'a retired command is not sent again, since the members may forget its outcome')
+
     const { machine, clock, execution, keyRetention } = this.parts
     const { pending, session, sequence } = numbered
     const { text, client } = pending

@@ -182,6 +182,8 @@ export class Executor {
   private startJobs(speculation: Speculation): void {
     const { member } = this
     const { slowCommands } = this.parts
+    assert(member.status.leading, 'only the leader runs jobs')
+
     const uncommitted = new Uncommitted()
     const turn = { state: this.parts.machine.state, uncommitted, speculation }
 
@@ -295,6 +297,9 @@ class RunChain {
    * calls and timers in `uncommitted`. The chain breaks if that shows that the members will not apply one of the runs.
    */
   replay(speculation: Speculation, uncommitted: Uncommitted): void {
+    assert(!this.isBroken, 'no speculation begins on a broken chain')
+    assert(this.voided.length === 0, 'the jobs of void runs start again before any later job')
+
     this.isBroken = !this.replayRuns(speculation, uncommitted)
   }
 

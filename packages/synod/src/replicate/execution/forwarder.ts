@@ -13,7 +13,7 @@
  *
  * @module
  */
-import { hasGivenUp, present, Rejected, Unknown, Writer } from '../../core/index.ts'
+import { assert, hasGivenUp, present, Rejected, Unknown, Writer } from '../../core/index.ts'
 import type { Failure, NodeId, Term } from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../base/alarm.ts'
@@ -116,6 +116,9 @@ export class Forwarder {
 
   /** Call it inside `member.enter`. */
   send(command: CommandOperation, sent: SentCommand): void {
+    const isSameCall = command.session === sent.session && command.sequence === sent.sequence
+    assert(isSameCall, 'a command is sent under its own number')
+
     const { closingRefusal } = this.member
     if (closingRefusal !== undefined) return sent.failed(closingRefusal)
 
@@ -248,6 +251,9 @@ export class Forwarder {
 
   /** Records that a call was sent, and plans when to send it again. */
   private noteAttempt(call: ForwardedCall, number: AttemptNumber, term: Term, now: number): void {
+    assert(this.isEnabledInCluster, 'a call goes to the leader only once all members can apply runs')
+    assert(number > (call.attempts.at(-1)?.number ?? 0), 'attempt numbers rise, so that a refusal names only one')
+
     const delay = (halfTimeoutsUntilResend(call) * this.member.electionTimeout) / 2
 
     call.attempts.push({ number, term, sentAt: now })
