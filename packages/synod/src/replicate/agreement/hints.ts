@@ -29,7 +29,8 @@ export class Hints {
     this.parts = parts
 
     const { member, signals } = parts
-    // When the member has just read its directory, the membership still has what the previous incarnation has published.
+    // When the member has just read its directory, the membership still has what the previous incarnation has
+    // published.
     signals.opened.on(() => (this.earlierRuntime = runtimeOf(member.status.membership, member.self)))
   }
 

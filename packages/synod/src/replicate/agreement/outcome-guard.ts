@@ -83,8 +83,8 @@ export class OutcomeGuard implements Guard {
   /** Undefined until the member has read its directory. */
   private openedMember: GuardedMember | undefined
   /**
-   * The last index in the log at startup. The entries up to it are _inherited_: a previous incarnation, perhaps with other
-   * code, may have applied them. Later entries are _new_.
+   * The last index in the log at startup. The entries up to it are _inherited_: a previous incarnation, perhaps with
+   * other code, may have applied them. Later entries are _new_.
    */
   private inheritedThrough: Index = 0
   private appliedIndex: Index = 0
@@ -214,8 +214,8 @@ export class OutcomeGuard implements Guard {
       return errorAfterStop
     }
 
-    // The file remembers which code has applied the log, for rule 3. It keeps the previous incarnation's code for as long as
-    // inherited entries are replayed, and gets the current code with the first new entry.
+    // The file remembers which code has applied the log, for rule 3. It keeps the previous incarnation's code for as
+    // long as inherited entries are replayed, and gets the current code with the first new entry.
     const isNewEntry = place.index > this.inheritedThrough
     if (isNewEntry) file.setCode(this.parts.code)
 

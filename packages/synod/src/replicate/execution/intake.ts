@@ -44,7 +44,7 @@ interface ReceivedAttempt {
 }
 
 /**
- * A refusal promises that one attempt will never be applied.
+ * A refusal promises that one attempt will never be applied. The sender numbers its attempts in ascending order.
  *
  * Suppose that the network delivered an attempt twice, and that the first copy was accepted. Refusing the second copy
  * would then be a false promise. So the intake ignores an attempt unless it is sure to be the first to see it:

@@ -69,7 +69,6 @@ export function assembleMember(parts: ReplicaParts, outer: OuterParts): Assemble
   )
 
   signals.opened.on(() => guard.opened(member))
-
   return { ...inner, member }
 }
 
