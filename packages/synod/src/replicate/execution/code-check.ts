@@ -183,10 +183,10 @@ function leaderIsOutdated({ leader }: CheckContext, difference: string): Rejecte
 
 // Finding out which fields a member's code uses
 
-/** Describes what this member's code does with an input. The schema has turned `given` into `validated`. */
-function fieldUseOf(handler: Handler, given: unknown, validated: unknown): FieldUse {
+/** Describes what this member's code does with an input. The schema has turned `given` into `output`. */
+function fieldUseOf(handler: Handler, given: unknown, output: unknown): FieldUse {
   const dropped = new Set<string>()
-  if (given !== validated) findDropped(given, validated, '', dropped)
+  if (given !== output) findDropped(given, output, '', dropped)
 
   const named = new Set<string>()
   findNamed(given, '', { dropped, identifiers: identifiersOf(handler) }, named)
@@ -213,21 +213,21 @@ function isWithin(path: string, paths: ReadonlySet<string>): boolean {
 }
 
 /**
- * Adds to `dropped` the path of each field that `given` has and `validated` lacks. `prefix` is the path so far, such as
+ * Adds to `dropped` the path of each field that `given` has and `output` lacks. `prefix` is the path so far, such as
  * `items.`. A schema may turn a value into anything, so two values are compared only if both are objects, or both
  * lists.
  */
-function findDropped(given: unknown, validated: unknown, prefix: string, dropped: Set<string>): void {
+function findDropped(given: unknown, output: unknown, prefix: string, dropped: Set<string>): void {
   const items = itemsOf(given)
   if (items !== undefined) {
-    const keptItems = itemsOf(validated) ?? []
+    const keptItems = itemsOf(output) ?? []
     for (const [at, item] of items.entries()) findDropped(item, keptItems[at], prefix, dropped)
     return
   }
-  if (!isPlainObject(given) || !isPlainObject(validated)) return
+  if (!isPlainObject(given) || !isPlainObject(output)) return
 
   for (const [name, field] of Object.entries(given)) {
-    const kept: unknown = Object.hasOwn(validated, name) ? Reflect.get(validated, name) : undefined
+    const kept: unknown = Object.hasOwn(output, name) ? Reflect.get(output, name) : undefined
     if (kept === undefined) dropped.add(prefix + name)
     else if (typeof field === 'object') findDropped(field, kept, `${prefix}${name}.`, dropped)
   }
