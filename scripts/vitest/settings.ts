@@ -17,6 +17,8 @@ const v8Flags = [
 
 const seed = testSeed()
 
+const cpuTimeSetup = 'scripts/vitest/cpu-time-setup.ts'
+
 /** The settings that all tests share. */
 export const commonSettings: InlineConfig = {
   // Each start of a member or a command forks the worker, which would stall all other tests if they were its threads.
@@ -24,6 +26,7 @@ export const commonSettings: InlineConfig = {
   isolate: false,
   execArgv: ['-C', sourceCondition, ...v8Flags],
   sequence: { shuffle: { tests: true }, seed },
+  setupFiles: [cpuTimeSetup],
   // These limits only end a test that hangs. A shared machine may be several times slower than on another day.
   testTimeout: 100_000,
   hookTimeout: 100_000,
@@ -37,6 +40,7 @@ export const nodeSettings: InlineConfig = {
   ...commonSettings,
   experimental: { viteModuleRunner: false, nodeLoader: false },
   setupFiles: [
+    cpuTimeSetup,
     'scripts/vitest/seed-setup.ts',
     ...(process.env['SYNOD_COVERAGE'] === undefined ? [] : ['verify/coverage/test-setup.ts']),
   ],

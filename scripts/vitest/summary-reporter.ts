@@ -1,22 +1,19 @@
 import type { Reporter, TestModule } from 'vitest/node'
 import { testSeed } from '../seed.ts'
 
-/** A unit test file that takes a larger share of the time of all of them is named, so that `npm test` stays quick. */
-const largestShare = 0.05
+/** In CI, a run of more files than this lists as many: those that have used the most CPU time. */
+const listedFiles = 40
 
-/** In a run of fewer files, any of them may have a large share. */
-const minFilesToCompare = 100
-
-/** Prints how to repeat a failure, the unit tests that are too slow, and the line `N passed, N failed, N skipped`. */
+/** Prints the most expensive files, how to repeat a failure, and the line `N passed, N failed, N skipped`. */
 export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
+    if (process.env['CI'] !== undefined && modules.length > listedFiles) printExpensiveFiles(modules)
+
     for (const module of modules) {
       // Only the projects of vitest.config.ts have names. Other configurations have their own commands.
       if (module.state() === 'failed' && module.project.name !== '')
         console.log(`repeat: TEST_SEED=${testSeed()} npx vitest run ${module.relativeModuleId}`)
     }
-
-    for (const line of describeSlowUnitTests(modules)) console.log(line)
 
     const count = countTests(modules)
     // `npm run reference` sets it to the number of data sets that it lacks.
@@ -41,17 +38,11 @@ function countTests(modules: readonly TestModule[]): Record<'passed' | 'failed' 
   return count
 }
 
-function describeSlowUnitTests(modules: readonly TestModule[]): string[] {
-  const unitTests = modules.filter((module) => module.project.name === 'unit')
-  if (unitTests.length < minFilesToCompare) return []
+function printExpensiveFiles(modules: readonly TestModule[]): void {
+  const files = modules.map((module) => ({ path: module.relativeModuleId, seconds: module.meta().cpuSeconds ?? 0 }))
+  const total = files.reduce((sum, { seconds }) => sum + seconds, 0)
+  const expensive = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, listedFiles)
 
-  const timeOf = (module: TestModule): number => module.diagnostic().duration
-  const total = unitTests.reduce((sum, module) => sum + timeOf(module), 0)
-
-  return unitTests
-    .filter((module) => timeOf(module) > largestShare * total)
-    .map((module) => {
-      const percent = Math.round((100 * timeOf(module)) / total)
-      return `${module.relativeModuleId} takes ${percent} % of the unit tests' time: see CONTRIBUTING.md`
-    })
+  console.log(`${files.length} files used ${total.toFixed(0)} s of CPU time. The ${listedFiles} most expensive:`)
+  for (const { path, seconds } of expensive) console.log(`${seconds.toFixed(1).padStart(7)} s  ${path}`)
 }
