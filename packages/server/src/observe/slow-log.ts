@@ -1,6 +1,6 @@
 import { Rejected } from 'synod/internal/core'
 import type { Failure, Logger, Milliseconds } from 'synod/internal/core'
-import type { CommandTimings, ReadTimings } from 'synod/internal/member'
+import type { BatchTimings, ReadTimings } from 'synod/internal/member'
 import { RateLimitedWarning, rounded } from './request-log/rate-limited-warning.ts'
 
 /** The durations, in milliseconds, at which an operation counts as slow. 0 disables the warning. */
@@ -47,7 +47,7 @@ export class SlowLog {
    * Reports a batch of writes that this member proposed, and has just applied. The timings say when the batch got its
    * first write (`opened`), when it was proposed, and when it was committed (`decided`).
    */
-  wrote({ opened, proposed, decided, operations, bytes }: CommandTimings): void {
+  wrote({ opened, proposed, decided, operations, bytes }: BatchTimings): void {
     const now = this.clock()
     const ms = now - opened
     if (ms < this.requestThreshold) return

@@ -79,7 +79,7 @@ export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecord
 export { forEachWrite, type Writes } from './runs/writes.ts'
 
 // Commands and queries that clients sign, with PBFT
-export { admit } from './signed/call-check.ts'
+export { checkSignedCall } from './signed/call-check.ts'
 export { readCommandBatch, readQueryBatch, type CommandBatch } from './signed/batch.ts'
 export { writeCommandBatch, writeQueryBatch, type BatchHead } from './signed/batch.ts'
 export { asThrowable, missingOutcome, outcomesLengthMax } from './signed/outcomes.ts'

@@ -83,13 +83,13 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
 
-  // The next three fields describe the command that is being applied. They are reported when its last step ends.
+  // The next three fields describe the batch that is being applied. They are reported when its last step ends.
 
-  /** The total apply time when the command began, for measuring how long it takes. */
-  private applyTimeBeforeCommand: Milliseconds = 0
-  /** The size of the command. */
-  private commandBytes = 0
-  /** Whether clients of this member wait for the command. */
+  /** The total apply time when the batch began, for measuring how long it takes. */
+  private applyTimeBeforeBatch: Milliseconds = 0
+  /** The size of the batch. */
+  private batchBytes = 0
+  /** Whether clients of this member wait for the batch. */
   private hasLocalClients = false
 
   /** Set by `end`: no further entry may begin. */
@@ -222,24 +222,24 @@ export class ApplyLoop<Context> implements ApplyControl {
       proposals.termDecided(term)
     }
 
-    // An entry without a command, such as a no-op or a membership change, belongs to the engine.
+    // An entry without a batch, such as a no-op or a membership change, belongs to the engine.
     if (command === undefined) {
       const belongsToEngine = true
       this.entryApplied(index, term, belongsToEngine)
       return
     }
 
-    // The contexts identify the callers that wait for a response. Only the member that proposed the command has them.
+    // The contexts identify the callers that wait for a response. Only the member that proposed the batch has them.
     const contexts = command.origin === options.self ? proposals.decided(command) : undefined
     state.enterStage({ type: 'inEntry', index, term })
 
-    this.applyTimeBeforeCommand = applyTime.total
-    this.commandBytes = command.bytes.length
+    this.applyTimeBeforeBatch = applyTime.total
+    this.batchBytes = command.bytes.length
     this.hasLocalClients = contexts !== undefined
 
     applyTime.start()
     try {
-      // A state machine may apply a long command in steps. `applyInSteps` takes the first, and returns whether more
+      // A state machine may apply a long batch in steps. `applyInSteps` takes the first, and returns whether more
       // follow. The result is undefined if the state machine does not work in steps.
       const hasMoreSteps = machine.applyInSteps?.(index, command.bytes, contexts, this)
       const worksInSteps = hasMoreSteps !== undefined
@@ -279,7 +279,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     hooks.recovered?.()
   }
 
-  /** Called when the state machine returns from a command, or from one step of it. */
+  /** Called when the state machine returns from a batch, or from one step of it. */
   private stepEnded(index: Index, term: Term, hasMoreSteps: boolean): void {
     const { state, applyTime, timers } = this.core
     applyTime.stop()
@@ -293,15 +293,15 @@ export class ApplyLoop<Context> implements ApplyControl {
     }
 
     this.becomeIdle()
-    const duration = applyTime.total - this.applyTimeBeforeCommand
-    this.parts.proposals.applied(this.commandBytes, duration)
+    const duration = applyTime.total - this.applyTimeBeforeBatch
+    this.parts.proposals.applied(this.batchBytes, duration)
     this.core.hooks.applied?.(duration, this.hasLocalClients ? this.parts.proposals.timings : undefined)
 
     const belongsToEngine = false
     this.entryApplied(index, term, belongsToEngine)
   }
 
-  /** `belongsToEngine` is true for an entry that has no command. */
+  /** `belongsToEngine` is true for an entry that has no batch. */
   private entryApplied(index: Index, term: Term, belongsToEngine: boolean): void {
     this.core.state.applied = index
     this.parts.changes.decided(index, term, belongsToEngine)

@@ -49,8 +49,8 @@ import type { Timers } from './base/timers.ts'
  * `Host` is something else: it has the methods by which the network and the clock deliver their events to this class.
  * All I/O goes through `ports`, so a simulator can replace it.
  *
- * Work is batched by tick, which is one turn of the event loop. At the end of each tick, `flush` proposes one command
- * for all the writes that arrived, and writes all new journal records with one sync.
+ * Work is grouped by tick, which is one turn of the event loop. At the end of each tick, `flush` proposes one batch
+ * with all the writes that arrived, and writes all new journal records with one sync.
  *
  * This class only routes events and orders the steps. The work itself is done by the parts below.
  */
@@ -251,12 +251,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   //
   // A start has four steps. Each waits for something, and continues with the next from a callback:
   //
-  // | step           | state     | what it does               | what the next step waits for               |
-  // |----------------|-----------|----------------------------|--------------------------------------------|
-  // | `open`         | `opening` | reads the data directory   | the journal and the snapshot are loaded    |
-  // | `beginRun`     | `opening` | writes a first record      | that record is synced                      |
-  // | `beginJoining` | `joining` | lets the host open links   | the peers accept the disk, if it is new    |
-  // | `join`         | `running` | starts the engine          |                                            |
+  // | step               | state     | what it does             | what the next step waits for            |
+  // |--------------------|-----------|--------------------------|-----------------------------------------|
+  // | `open`             | `opening` | reads the data directory | the journal and the snapshot are loaded |
+  // | `beginIncarnation` | `opening` | writes a first record    | that record is synced                   |
+  // | `beginJoining`     | `joining` | lets the host open links | the peers accept the disk, if it is new |
+  // | `join`             | `running` | starts the engine        |                                         |
   //
   // A graceful `stop` makes the member `stopping`, or `cancelled` if the engine has not started. It is `removed` once
   // it has left the cluster, and `reverted` if its directory turns out to be an older copy. `halted` is final.
@@ -279,18 +279,18 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       } else if (state.isHalted) {
         done(undefined)
       } else {
-        this.beginRun(outcome, done)
+        this.beginIncarnation(outcome, done)
       }
     })
   }
 
   /**
-   * Begins a run, which lasts from this start to the end of the process. Each run has a new number, its epoch.
+   * Begins an _incarnation_, which lasts from this start to the end of the process. Each has a new number, its epoch.
    *
-   * After a crash, what was just read may exist only in the operating system's cache. So the member writes the run's
-   * first journal record, and waits for its sync. Everything that was read is then durable too.
+   * After a crash, what was just read may exist only in the operating system's cache. So the member writes the
+   * incarnation's first journal record, and waits for its sync. Everything that was read is then durable too.
    */
-  private beginRun(opened: OpenedWithHistory, done: (opened: Opened | undefined) => void): void {
+  private beginIncarnation(opened: OpenedWithHistory, done: (opened: Opened | undefined) => void): void {
     const { core, journal, state } = this
     const { epoch, history } = opened
 
@@ -307,7 +307,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.disk.syncWatch.begin()
     }
 
-    // `sequences` numbers this member's requests. Without watermarks, a run's numbers always begin at the same point.
+    // Without watermarks, an incarnation's sequence numbers always begin at the same point.
     if (this.options.watermarks !== true) {
       const startingPoint = 0
       core.sequences.begin(epoch, startingPoint)
@@ -316,13 +316,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     }
 
     // Watermarks record how far the journal was written, so that an older copy of the directory is detected. Such a
-    // copy repeats an earlier epoch, so here the run's sequence numbers begin at a random point.
+    // copy repeats an earlier epoch, so here the sequence numbers begin at a random point.
     const reverted = (): void => state.enter({ type: 'reverted' })
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
     core.sequences.begin(epoch, this.ports.random())
-    // Save where the previous run ended first, or after a crash the new records would count as part of that run.
-    this.watermarks.closePreviousRun(writeFirstRecord)
+    // Save where the previous incarnation ended first, or after a crash the new records would count as part of it.
+    this.watermarks.closePreviousIncarnation(writeFirstRecord)
   }
 
   /**
@@ -351,7 +351,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.hooks.opened?.()
     done(opened)
 
-    // `opened.peers` is what earlier runs have saved about the peers, including whether they have accepted this disk.
+    // `opened.peers` is what earlier incarnations have saved about the peers, including whether they have accepted this
+    // disk.
     knownDisks.restore(opened.peers)
     if (knownDisks.isConfirmed) {
       this.join()

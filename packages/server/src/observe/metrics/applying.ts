@@ -1,6 +1,6 @@
 import { doublingBounds, Histogram } from 'synod/internal/core'
 import type { Milliseconds } from 'synod/internal/core'
-import type { CommandTimings } from 'synod/internal/member'
+import type { BatchTimings } from 'synod/internal/member'
 import { durationBounds } from 'synod/internal/runtime'
 
 /** Histograms for the metrics about applied commands. A command is one log entry, and holds a batch of operations. */
@@ -13,7 +13,7 @@ export class ApplyMeters {
   slow = 0
 
   /** `timings` is undefined if another member proposed the command. */
-  record(duration: Milliseconds, timings: CommandTimings | undefined): void {
+  record(duration: Milliseconds, timings: BatchTimings | undefined): void {
     this.applying.record(duration / 1000)
     if (duration > 100) this.slow++
     if (timings !== undefined) this.batches.record(timings.operations)

@@ -19,7 +19,7 @@ import { handlersOf } from '../declared/handlers.ts'
 import { usualCommandRules, type CommandRules } from '../log/levels.ts'
 import type { CommandOperation, Requested } from '../log/operations.ts'
 import type { Outcome, Thrown } from '../values/outcome.ts'
-import { admit } from '../signed/call-check.ts'
+import { checkSignedCall } from '../signed/call-check.ts'
 import { readCommandBatch } from '../signed/batch.ts'
 import type { SignedBatches } from '../signed/signed-batches.ts'
 import type { CommandInputs, Entry, StateParts } from './state-parts.ts'
@@ -93,7 +93,7 @@ export class CommandRunner {
   }
 
   /** Applies the commands that a client has signed, unless the batch is forged or was applied before. */
-  applyBatch(entry: Entry, text: string, time: number): void {
+  applySignedBatch(entry: Entry, text: string, time: number): void {
     const applyCommand = (command: string, signer: string): Outcome =>
       this.applySignedCommand(entry, command, time, signer)
 
@@ -116,9 +116,9 @@ export class CommandRunner {
     this.state.inForce.command = usualCommandRules
 
     return this.runUserCode(entry, transaction, (context) => {
-      // The command comes straight from a client. So `admit` first looks it up among the commands that this version of
+      // The command comes straight from a client. So `checkSignedCall` first looks it up among the commands that this version of
       // the machine declares (its handlers), and checks that clients may call it with this input.
-      const { name, input } = admit(handlersOf(code.machine)?.at(this.state.version), 'commands', decodeValue(text))
+      const { name, input } = checkSignedCall(handlersOf(code.machine)?.at(this.state.version), 'commands', decodeValue(text))
       return this.state.storage.apply(input === undefined ? [name] : [name, input], context)
     })
   }

@@ -228,7 +228,7 @@ export class MachineState {
         return undefined
       case 'signedCommands':
         // A batch of commands that a PBFT client has signed.
-        this.commandRunner.applyBatch(entry, operation.text, operation.time)
+        this.commandRunner.applySignedBatch(entry, operation.text, operation.time)
         return undefined
       case 'orderedQueries':
         // A client wants every member to run its queries at this point in the log. They do not change the state.

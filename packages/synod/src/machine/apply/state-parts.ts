@@ -38,7 +38,8 @@ export interface StateParts {
   /** Replaces the default limits on timers, idempotency keys, events and clients. */
   readonly limits?: SystemLimits | undefined
   /**
-   * Checks the signature of a batch of commands. Needed with a Byzantine engine, if clients may sign their commands.
+   * Checks the signature of a client's batch of commands. Needed with a Byzantine engine, if clients may sign their
+   * commands.
    */
   readonly verifyBatch?: VerifyBatch | undefined
   /** Wraps each call of `apply` or a migration, so that the platform's clock and random functions return `inputs`. */

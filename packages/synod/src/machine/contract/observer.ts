@@ -31,10 +31,7 @@ export interface MachineObserver {
   concluded?(call: CallIdentity, outcome: Outcome | undefined): void
   /** Called when the replay of a run in the entry at `index` has changed the rows otherwise than its command did. */
   replayDiffered?(index: Index): void
-  /**
-   * Called when a batch of commands that a client has signed was applied. The batch and its outcomes are encoded as
-   * text.
-   */
+  /** Called when a client's signed batch of commands was applied. The batch and its outcomes are encoded as text. */
   batchApplied?(text: string, outcomes: readonly string[]): void
   /** Called when the log reaches a client's batch of queries, encoded in `text`. They may read the state now. */
   queriesOrdered?(text: string, index: Index): void

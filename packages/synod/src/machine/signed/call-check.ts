@@ -4,7 +4,7 @@ import { declaredHandler, type Handlers } from '../declared/handlers.ts'
 import { beginValidation, isThenable } from '../declared/validation.ts'
 import { asThrowable } from './outcomes.ts'
 
-export interface AdmittedCall {
+export interface CheckedCall {
   readonly name: string
   readonly handler: Handler
   /** The call's input, as the handler's schema has returned it after validation. */
@@ -20,7 +20,7 @@ export interface AdmittedCall {
  *
  * Throws if the call is refused. The caller treats that error as if the command itself had thrown it.
  */
-export function admit(handlers: Handlers | undefined, kind: 'commands' | 'queries', call: unknown): AdmittedCall {
+export function checkSignedCall(handlers: Handlers | undefined, kind: 'commands' | 'queries', call: unknown): CheckedCall {
   const [givenName, input] = call as readonly unknown[]
   // A name that is not a string is treated as an unknown name.
   const name = typeof givenName === 'string' ? givenName : ''

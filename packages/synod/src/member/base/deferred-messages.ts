@@ -23,7 +23,7 @@ interface DeferredMessage<Message> {
  *
  * For example, a leader tells its followers when the commit index has advanced. But its next log entries carry the
  * commit index too, and under load they follow at once. Holding the notice back for a moment saves each peer one
- * message and one response per command. At most one message is held for each peer: the newest.
+ * message and one response per batch. At most one message is held for each peer: the newest.
  */
 export class DeferredMessages<Message> {
   private readonly dependencies: DeferredMessagesDependencies<Message>

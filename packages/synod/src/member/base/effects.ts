@@ -59,7 +59,7 @@ export interface EffectsDependencies<Message, Durable> {
   mayPromote?(learner: NodeId): boolean
   /** Measurements of the disks, with which the engine adapts to slow syncs. */
   readonly syncs?: Required<SlowSyncs>
-  /** Called as soon as the engine decides a command, before the decision is queued as an output. */
+  /** Called as soon as the engine decides a batch, before the decision is queued as an output. */
   decided?(index: Index, command: Command): void
 }
 
@@ -160,7 +160,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   // Events, which are queued as outputs
 
-  /** The log entry at `index` is committed. It has no command if it is one of the engine's own, such as a no-op. */
+  /** The log entry at `index` is committed. It has no `command` if it is one of the engine's own, such as a no-op. */
   decide(index: Index, term: Term, command: Command | undefined): void {
     if (command !== undefined) this.dependencies.decided?.(index, command)
     this.outputs.push({ type: 'decided', index, term, command })

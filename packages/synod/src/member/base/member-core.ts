@@ -34,7 +34,7 @@ import { Timers } from './timers.ts'
 interface Owner<Durable> {
   /** Appends a record to the journal, and returns the number of records so far. */
   append(record: Durable): number
-  /** Called as soon as the engine decides a command. */
+  /** Called as soon as the engine decides a batch. */
   decided(index: Index, command: Command): void
   /** Whether this non-voting member may become a voter now. */
   mayPromote(learner: NodeId): boolean
@@ -73,7 +73,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly timers: Timers
   /** Measures how long the state machine has been busy. */
   readonly applyTime: ApplyTime
-  /** Hands out unique numbers for commands and requests. */
+  /** Hands out unique numbers for batches and requests. */
   readonly sequences: Sequences
   /** Sends messages to the peers, and knows the round-trip time to each. */
   readonly links: PeerLinks<Message>

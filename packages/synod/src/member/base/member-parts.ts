@@ -34,7 +34,7 @@ export interface MemberParts<Message, Durable, Context> {
  * Optional callbacks with which the host takes part in the member's work. The host is the program that runs the member:
  * the server, or `replicate()`.
  *
- * - An operation is one write request. A command is a batch of operations, and fills one log entry.
+ * - An operation is one write request. A batch of operations fills one log entry. The engine calls it a `Command`.
  * - `Context` is a value that the host submits with an operation, and gets back with the outcome.
  * - A tick is one turn of the event loop, in which the member handles all events that have arrived.
  */
@@ -48,14 +48,14 @@ export interface MemberHooks<Context> {
   opened?(): void
   /** Called when the engine has started, before it receives a message. */
   started?(): void
-  /** Called as soon as the engine decides a command, even while the state machine is blocked on an earlier one. */
+  /** Called as soon as the engine decides a batch, even while the state machine is blocked on an earlier one. */
   decided?(index: Index, command: Command): void
   /**
    * Called when the member applies a recovery, in which the cluster has continued although a majority had lost data.
    * The state machine's own `recovered` is called first.
    */
   recovered?(): void
-  /** Returns an extra operation to put at the start of each new command, with data that its other operations share. */
+  /** Returns an extra operation to put at the start of each new batch, with data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
   /**
    * Returns the client that waits for an operation. Undefined marks one of the host's internal operations, which is
@@ -91,18 +91,18 @@ export interface MemberHooks<Context> {
   /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
   synced?(duration: Milliseconds): void
   /**
-   * Called with the time that it took to apply a command. If this member proposed the command, `own` has its timings.
-   * That object is reused for the next command, so do not keep it.
+   * Called with the time that it took to apply a batch. If this member proposed the batch, `own` has its timings. That
+   * object is reused for the next batch, so do not keep it.
    */
-  applied?(duration: Milliseconds, own: Readonly<CommandTimings> | undefined): void
+  applied?(duration: Milliseconds, own: Readonly<BatchTimings> | undefined): void
   /** Called after a group of reads was served. The leader confirms all reads of a group together. */
   served?(timings: ReadTimings): void
   /** Called for each operation or read that ends without a result. */
   failed?(error: Failure): void
 }
 
-/** When a command passed each stage, for the slow request log. */
-export interface CommandTimings {
+/** When a batch passed each stage, for the slow request log. */
+export interface BatchTimings {
   /** When its first operation arrived. */
   opened: Milliseconds
   proposed: Milliseconds

@@ -1,24 +1,24 @@
 import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
 
 /**
- * Limits and timeouts for what a member proposes. An operation is one client's request. The member batches operations
- * into a command, which becomes one entry of the log.
+ * Limits and timeouts for what a member proposes. An operation is one client's request. The member groups operations
+ * into a batch, which becomes one entry of the log.
  */
 export interface ProposalLimits {
   /** Maximum number of client operations in flight. Further operations are rejected. Default: 5,000. */
   readonly operations: number
   /** Maximum total size of the operations in flight, in bytes. Default: 64 MiB. */
   readonly bytes: number
-  /** Target size of a command in bytes. A larger operation gets a command of its own. Default: 1 MiB. */
+  /** Target size of a batch in bytes. A larger operation gets a batch of its own. Default: 1 MiB. */
   readonly commandBytes: number
   /**
-   * Maximum size of one operation in bytes. A command must fit in one network frame with the rest of its message, and a
+   * Maximum size of one operation in bytes. A batch must fit in one network frame with the rest of its message, and a
    * peer that runs an earlier release may accept frames of only 16 MiB. Default: 14 MiB.
    */
   readonly operationBytes?: number
   /**
-   * Maximum number of this member's commands that may be undecided at once. Operations that arrive meanwhile are
-   * batched into the next command. Default: 2.
+   * Maximum number of this member's batches that may be undecided at once. Operations that arrive meanwhile go into the
+   * next batch. Default: 2.
    */
   readonly undecided: number
   /**
@@ -26,7 +26,7 @@ export interface ProposalLimits {
    * decided within this time of being proposed fails with `Unknown`. Default: 7,000 ms.
    */
   readonly patience: Milliseconds
-  /** Backoff after the engine or the leader has refused a command. Default: 20 ms. */
+  /** Backoff after the engine or the leader has refused a batch. Default: 20 ms. */
   readonly pause: Milliseconds
 }
 

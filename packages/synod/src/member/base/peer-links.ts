@@ -70,7 +70,7 @@ export class PeerLinks<Message> {
     beginFrame(this.out, formatVersion)
     writePeerMessage(message, this.codec, this.out)
 
-    // The frame refers to the bytes of its commands. Those never change, so the transport need not copy them.
+    // The frame refers to the bytes of its batches. Those never change, so the transport need not copy them.
     const isPayloadConstant = true
     return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), isPayloadConstant)
   }

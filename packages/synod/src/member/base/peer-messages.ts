@@ -34,14 +34,14 @@ import {
 export type PeerMessage<Message> =
   | { readonly type: 'protocol'; readonly message: Message }
   /**
-   * A follower forwards a command to the leader of `term`. The leader proposes it in that term or never. So if the
-   * command is still undecided when a later term commits an entry, the follower knows that the command is lost.
+   * A follower forwards a batch to the leader of `term`. The leader proposes it in that term or never. So if the batch
+   * is still undecided when a later term commits an entry, the follower knows that the batch is lost.
    *
-   * The follower numbers its commands, and may send one several times. To recognize such duplicates, the leader
-   * remembers the numbers. It may forget those below `lowest`, the oldest command that the follower still waits for.
+   * The follower numbers its batches, and may send one several times. To recognize such duplicates, the leader
+   * remembers the numbers. It may forget those below `lowest`, the oldest batch that the follower still waits for.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
-  /** The leader has not proposed the forwarded command with this sequence number, and never will. */
+  /** The leader has not proposed the forwarded batch with this sequence number, and never will. */
   | {
       readonly type: 'refused'
       readonly term: Term
@@ -101,7 +101,7 @@ export type PeerMessage<Message> =
    * together are a quorum, the leader can then respond without asking anyone else.
    */
   | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
-  /** The leader has proposed a forwarded command. */
+  /** The leader has proposed a forwarded batch. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
   /**
    * How long the sender's disk takes to sync, in whole milliseconds: `current` for the sync in progress, and `usual`

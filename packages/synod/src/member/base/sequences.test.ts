@@ -1,27 +1,28 @@
 import { expect, test } from 'vitest'
 import { epochOf, Sequences } from './sequences.ts'
 
-// A _run_ is a member's process from one start to the next. Each run numbers its commands within a new epoch, which it
-// records on disk. If the data directory is replaced by an older copy, the member forgets its latest runs, and uses an
-// epoch again. A number is _foreign_ if it can only come from such a forgotten run.
+// An _incarnation_ is a member's process from one start to the next. Each incarnation numbers its batches within a new
+// epoch, which it records on disk. If the data directory is replaced by an older copy, the member forgets its latest
+// incarnations, and uses an epoch again. A number is _foreign_ if it can only come from such a forgotten incarnation.
 
 /** An epoch is a block of this many sequence numbers. */
 const perEpoch = 2 ** 32
 /** The simulated PBFT adversaries forge numbers from here on. */
 const firstForgedNumber = 2 ** 50
 
-test('a run recognizes the numbers of another run with the same or a later epoch', () => {
+test('an incarnation recognizes the numbers of another incarnation with the same or a later epoch', () => {
   const sequences = new Sequences(() => undefined)
   const epoch = 3
-  // The run's numbers begin at a random point in its epoch.
+  // The incarnation's numbers begin at a random point in its epoch.
   const random = 0.5
   sequences.begin(epoch, random)
   const used = sequences.take()
 
-  // An earlier epoch, and this run itself.
+  // An earlier epoch, and this incarnation itself.
   expect(sequences.isForeign(used - perEpoch)).toBe(false)
   expect(sequences.isForeign(used)).toBe(false)
-  // This run has handed out only `used`, so the other numbers of its epoch are foreign, as are those of a later epoch.
+  // This incarnation has handed out only `used`, so the other numbers of its epoch are foreign, as are those of a later
+  // epoch.
   expect(sequences.isForeign(used - 1)).toBe(true)
   expect(sequences.isForeign(used + 1)).toBe(true)
   expect(sequences.isForeign(used + perEpoch)).toBe(true)
@@ -29,7 +30,7 @@ test('a run recognizes the numbers of another run with the same or a later epoch
   expect(sequences.isForeign(firstForgedNumber + 1)).toBe(false)
 })
 
-test('a long run enters the next epoch only after it has recorded it', () => {
+test('a long incarnation enters the next epoch only after it has recorded it', () => {
   // `Sequences` asks for an epoch to be recorded on disk. The test keeps the callback that reports completion.
   const reserved = new Map<number, () => void>()
   const sequences = new Sequences((epoch, done) => reserved.set(epoch, done))

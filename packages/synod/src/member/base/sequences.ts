@@ -2,12 +2,12 @@ import { assert } from '../../core/index.ts'
 
 /** Sequence numbers are divided into blocks of this size, called epochs. */
 const numbersPerEpoch = 2 ** 32
-/** A run's first number lies at most this far into its epoch. */
+/** An incarnation's first number lies at most this far into its epoch. */
 const startOffsetMax = 2 ** 30
 /** The next epoch is reserved when this many numbers are left in the current one. */
 const reserveMargin = 2 ** 30
 /**
- * The simulator's Byzantine members forge commands with numbers from here on. A real member would get this far only
+ * The simulator's Byzantine members forge batches with numbers from here on. A real member would get this far only
  * after 262,144 starts.
  */
 const firstForgedNumber = 2 ** 50
@@ -17,15 +17,15 @@ export function epochOf(sequence: number): number {
 }
 
 /**
- * Hands out the numbers of a member's commands and requests. No number may be used twice, even after a restart. Each
- * run of the process therefore takes its numbers from a new epoch, which is first recorded on disk.
+ * Hands out the numbers of a member's batches and requests. No number may be used twice, even after a restart. Each
+ * incarnation therefore takes its numbers from a new epoch, which is first recorded on disk.
  *
- * If the data directory is replaced by an older copy, it forgets the latest runs, and an epoch is used again. For that
- * case, each run begins at a random point in its epoch. When the member later meets a command from a forgotten run, it
- * can tell that the number is not one of its own (`isForeign`).
+ * If the data directory is replaced by an older copy, it forgets the latest incarnations, and an epoch is used again.
+ * For that case, each incarnation begins at a random point in its epoch. When the member later meets a batch from a
+ * forgotten incarnation, it can tell that the number is not one of its own (`isForeign`).
  */
 export class Sequences {
-  /** The first number of this run. */
+  /** The first number of this incarnation. */
   first = 0
   private next = 0
   /** The end of the last epoch that is recorded on disk. Only numbers below it may be used. */
@@ -34,12 +34,14 @@ export class Sequences {
   private reserveAt = numbersPerEpoch - reserveMargin
   private readonly reserve: (epoch: number, done: () => void) => void
 
-  /** `reserve` must record on disk that an epoch is in use. It is called when a long run needs a further epoch. */
+  /**
+   * `reserve` must record on disk that an epoch is in use. It is called when a long incarnation needs a further epoch.
+   */
   constructor(reserve: (epoch: number, done: () => void) => void) {
     this.reserve = reserve
   }
 
-  /** Starts a run in an epoch that is already recorded. `random`, in [0, 1), picks the starting point. */
+  /** Starts an incarnation in an epoch that is already recorded. `random`, in [0, 1), picks the starting point. */
   begin(epoch: number, random: number): void {
     this.first = epoch * numbersPerEpoch + Math.floor(random * startOffsetMax)
     this.next = this.first
@@ -55,8 +57,9 @@ export class Sequences {
   }
 
   /**
-   * Returns the ID of this run's nth read request. The caller counts its requests itself, and this method moves that
-   * count into the run's range of numbers, so that a late response to an earlier run matches no current request.
+   * Returns the ID of this incarnation's nth read request. The caller counts its requests itself, and this method moves
+   * that count into the incarnation's range of numbers, so that a late response to an earlier incarnation matches no
+   * current request.
    *
    * `take` counts up from `first` too, so an ID may equal a number from `take`. The two must never be compared.
    */
@@ -79,19 +82,19 @@ export class Sequences {
   }
 
   /**
-   * Whether this member, as far as it remembers, cannot have handed out the number. If one of its own commands has such
-   * a number, the command comes from a run that the data directory has forgotten.
+   * Whether this member, as far as it remembers, cannot have handed out the number. If one of its own batches has such
+   * a number, the batch comes from an incarnation that the data directory has forgotten.
    *
-   *     | earlier epochs | this run's epoch, below `first` | from `first`, below `next` | from `next` on |
-   *     | earlier runs   | foreign                         | this run                   | foreign        |
+   *     | earlier epochs       | this incarnation's epoch, below `first` | from `first`, below `next` | from `next` on |
+   *     | earlier incarnations | foreign                                 | this incarnation           | foreign        |
    */
   isForeign(sequence: number): boolean {
-    // A forged command says nothing about the data directory, and must not make it look like an older copy.
+    // A forged batch says nothing about the data directory, and must not make it look like an older copy.
     const isForged = sequence >= firstForgedNumber && this.next < firstForgedNumber
     if (isForged) return false
 
     const isNotUsedYet = sequence >= this.next
-    const isBeforeThisRun = sequence < this.first && epochOf(sequence) === epochOf(this.first)
-    return isNotUsedYet || isBeforeThisRun
+    const isBeforeThisIncarnation = sequence < this.first && epochOf(sequence) === epochOf(this.first)
+    return isNotUsedYet || isBeforeThisIncarnation
   }
 }

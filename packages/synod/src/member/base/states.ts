@@ -83,7 +83,7 @@ export type ApplyStage =
 
 const stageTransitions: Transitions<ApplyStage> = {
   idle: {
-    inEntry: 'the next entry has a command',
+    inEntry: 'the next entry has a batch',
     yielding: 'the time slice of this tick is used up',
     awaitingSync: 'a follower acknowledges new entries first',
     installing: 'the engine has adopted a peer’s snapshot',
@@ -99,7 +99,7 @@ const stageTransitions: Transitions<ApplyStage> = {
 
 /** What the rest of the member may do while the apply loop is in a given stage. */
 interface StageRules {
-  /** Whether reads may be served. A read must never see a partly applied command. */
+  /** Whether reads may be served. A read must never see a partly applied batch. */
   readonly reads: boolean
   /** Whether the state may be saved as a snapshot. It must be between two entries, and not about to be replaced. */
   readonly saving: boolean

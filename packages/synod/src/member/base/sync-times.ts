@@ -18,8 +18,8 @@ interface Core {
 const fast: SyncTime = { current: 0, usual: 0 }
 
 /**
- * The most syncs in a row that a client request may have to wait for. PBFT needs the most: four to decide the command
- * that is ahead of the request, and four to decide the request's own command.
+ * The most syncs in a row that a client request may have to wait for. PBFT needs the most: four to decide the batch
+ * that is ahead of the request, and four to decide the request's own batch.
  */
 const requestSyncsMax = 8
 

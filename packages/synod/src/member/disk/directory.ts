@@ -61,7 +61,7 @@ export interface Peers {
 export const noPeers: Peers = { confirmed: false, disks: {}, removed: [], introducers: {} }
 
 /**
- * The number of the latest start, called its epoch. Commands are numbered within the epoch, and their numbers must stay
+ * The number of the latest start, called its epoch. Batches are numbered within the epoch, and their numbers must stay
  * unique even if journal records are lost. That is why the epoch has a file of its own.
  */
 export interface Openings {

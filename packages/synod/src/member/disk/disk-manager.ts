@@ -122,7 +122,7 @@ export class DiskManager<Durable> {
   }
 
   /**
-   * The member numbers its commands from blocks called epochs. This records that it has begun a further epoch, so that
+   * The member numbers its batches from blocks called epochs. This records that it has begun a further epoch, so that
    * no later start reuses those numbers. The record goes into the file that counts the member's starts ("openings").
    */
   reserveEpoch(epoch: number, done: () => void): void {

@@ -52,11 +52,11 @@ export interface Opened {
   readonly peers: Peers | undefined
   /** The snapshot that was loaded into the state machine. */
   readonly snapshot: SnapshotId | undefined
-  /** The number of this startup. It is never reused, even if the previous run's records are unreadable. */
+  /** The number of this startup. It is never reused, even if the previous incarnation's records are unreadable. */
   readonly epoch: number
 }
 
-/** The result of a startup, plus `history`, which says how far the member's earlier runs wrote the journal. */
+/** The result of a startup, plus `history`, which says how far the member's earlier incarnations wrote the journal. */
 export type OpenedWithHistory = Opened & { readonly history: StoredWatermarks }
 
 /**

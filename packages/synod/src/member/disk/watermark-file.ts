@@ -1,19 +1,19 @@
 /**
  * The file `watermarks`, and the checks that are made with it.
  *
- * A _run_ is the life of one member process, from its start to its end. A _watermark_ says how far a run has synced its
- * journal. Members tell each other their watermarks. If a peer knows a watermark that a member's own directory has not
- * reached, that directory must have been _reverted_: replaced by an older copy.
+ * A _watermark_ says how far an incarnation has synced its journal. Members tell each other their watermarks. If a peer
+ * knows a watermark that a member's own directory has not reached, that directory must have been _reverted_: replaced
+ * by an older copy.
  */
 import { present, readWatermark, writeWatermark } from '../../core/index.ts'
 import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
 import { JournalUnreadable, seedOf, segmentFileName, type Scan } from '../../journal/index.ts'
 
 /**
- * One run of this member. Its `epoch` counts the starts. A reverted directory repeats an epoch, so the random number
- * `run` tells two such runs apart. `position` is how far the journal was synced.
+ * One incarnation of this member. Its `epoch` counts the starts. A reverted directory repeats an epoch, so the random
+ * number `run` tells two such incarnations apart. `position` is how far the journal was synced.
  */
-export type Run = Omit<Watermark, 'diskId'>
+export type Incarnation = Omit<Watermark, 'diskId'>
 
 /** The contents of the file `watermarks`. */
 export interface StoredWatermarks {
@@ -31,19 +31,19 @@ export interface StoredWatermarks {
    */
   readonly isReverted: boolean
   /**
-   * Normally, a peer that names a run which is missing from `runs` has revealed a revert. But that list drops old runs,
-   * and starts over after a loss of data. So the epochs up to this one are _settled_: a run from one of them may be
-   * missing, and no new run uses them again.
+   * Normally, a peer that names an incarnation which is missing from `runs` has revealed a revert. But that list drops
+   * old incarnations, and starts over after a loss of data. So the epochs up to this one are _settled_: an incarnation
+   * from one of them may be missing, and no new incarnation uses them again.
    */
   readonly settledEpoch: number
-  /** The latest runs, oldest first, each with the position that its journal reached. */
-  readonly runs: readonly Run[]
+  /** The latest incarnations, oldest first, each with the position that its journal reached. */
+  readonly runs: readonly Incarnation[]
   /** The latest watermark that each peer has reported. */
   readonly peers: ReadonlyMap<NodeId, Watermark>
 }
 
-/** How many of the latest runs the file keeps. */
-const runsMax = 64
+/** How many of the latest incarnations the file keeps. */
+const incarnationsMax = 64
 
 /**
  * Returns the position that the journal must reach. A shorter journal has lost its end. A reverted directory has lost
@@ -73,8 +73,8 @@ export function lastEpoch(stored: StoredWatermarks | undefined): number {
 }
 
 /**
- * Returns the history of earlier runs, with which a new run starts. The arguments are the file as it was found, the
- * identity of the new run, and the result of reading the journal.
+ * Returns the history of earlier incarnations, with which a new incarnation starts. The arguments are the file as it
+ * was found, the identity of the new incarnation, and the result of reading the journal.
  */
 export function historyBefore(
   stored: StoredWatermarks | undefined,
@@ -94,40 +94,41 @@ export function historyBefore(
   }
 
   // If the journal has lost its end, the member already knows that it lacks data, and will get it from its peers. The
-  // earlier runs need no more checking then, so the history starts over. That includes a reverted directory, because
-  // its journal never reaches `expectedPosition`.
-  const lastRun = stored?.runs.at(-1)
-  if (stored === undefined || lastRun === undefined || isEndLost) return freshHistory
+  // earlier incarnations need no more checking then, so the history starts over. That includes a reverted directory,
+  // because its journal never reaches `expectedPosition`.
+  const previous = stored?.runs.at(-1)
+  if (stored === undefined || previous === undefined || isEndLost) return freshHistory
 
-  // The file is saved only now and then. The journal itself shows how far the last run really got.
-  const runs = [...stored.runs.slice(0, -1), { ...lastRun, position }]
+  // The file is saved only now and then. The journal itself shows how far the last incarnation really got.
+  const runs = [...stored.runs.slice(0, -1), { ...previous, position }]
 
-  // Runs that no longer fit in the list cannot be checked any more, so their epochs are settled.
-  const newestDropped = runs.at(-runsMax - 1)
+  // Incarnations that no longer fit in the list cannot be checked any more, so their epochs are settled.
+  const newestDropped = runs.at(-incarnationsMax - 1)
   const settledEpoch = Math.max(stored.settledEpoch, newestDropped?.epoch ?? 0)
-  return { ...freshHistory, settledEpoch, runs: runs.slice(-runsMax) }
+  return { ...freshHistory, settledEpoch, runs: runs.slice(-incarnationsMax) }
 }
 
 /**
  * Whether a watermark that a peer has seen from this member shows writes that this directory does not have.
  *
- * Suppose that the epochs up to 4 are settled, and `runs` lists one run, in epoch 5, which reached position 900:
+ * Suppose that the epochs up to 4 are settled, and `runs` lists one incarnation, in epoch 5, which reached position
+ * 900:
  *
- * | the peer has seen             | result | why                                              |
- * |-------------------------------|--------|--------------------------------------------------|
- * | that run, at position 800     | false  | the directory has those writes                   |
- * | that run, at position 950     | true   | the directory was copied during that run         |
- * | another run, in epoch 5 or 6  | true   | the directory was copied before that run began   |
- * | any run in epoch 4 or earlier | false  | a run from a settled epoch need not be listed    |
+ * | the peer has seen                     | result | why                                                    |
+ * |---------------------------------------|--------|--------------------------------------------------------|
+ * | that incarnation, at position 800     | false  | the directory has those writes                         |
+ * | that incarnation, at position 950     | true   | the directory was copied during that incarnation       |
+ * | another incarnation, in epoch 5 or 6  | true   | the directory was copied before that incarnation began |
+ * | any incarnation in epoch 4 or earlier | false  | an incarnation from a settled epoch need not be listed |
  */
 export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
   // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.
   if (seen.diskId !== diskId) return false
 
-  const knownRun = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
-  if (knownRun === undefined) return seen.epoch > settledEpoch
+  const known = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
+  if (known === undefined) return seen.epoch > settledEpoch
 
-  return seen.position > knownRun.position
+  return seen.position > known.position
 }
 
 export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): void {
@@ -151,19 +152,19 @@ export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): vo
 }
 
 export function readStoredWatermarks(input: Reader): StoredWatermarks {
-  const readRun = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
+  const readIncarnation = (): Incarnation => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
   const readPeer = (): [NodeId, Watermark] => [input.text(), readWatermark(input)]
 
-  // `input.count` reads the length of a list, and checks that so many items of the given size can fit in the input.
-  // A run takes 4 + 4 + 8 bytes. A peer takes the same, plus two texts with 4 bytes each for their lengths.
-  const runBytes = 16
+  // `input.count` reads the length of a list, and checks that so many items of the given size can fit in the input. An
+  // incarnation takes 4 + 4 + 8 bytes. A peer takes the same, plus two texts with 4 bytes each for their lengths.
+  const incarnationBytes = 16
   const peerBytesMin = 24
   return {
     diskId: input.text(),
     journalSeed: input.u32(),
     isReverted: input.flag(),
     settledEpoch: input.u32(),
-    runs: Array.from({ length: input.count(runBytes) }, readRun),
+    runs: Array.from({ length: input.count(incarnationBytes) }, readIncarnation),
     peers: new Map(Array.from({ length: input.count(peerBytesMin) }, readPeer)),
   }
 }

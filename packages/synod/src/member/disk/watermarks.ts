@@ -5,7 +5,7 @@ import { acceptsRecovery } from '../repair/named-restore.ts'
 import { believes } from '../membership/witnesses.ts'
 import { epochOf } from '../base/sequences.ts'
 import { Directory } from './directory.ts'
-import { isBeyond, type Run, type StoredWatermarks } from './watermark-file.ts'
+import { isBeyond, type Incarnation, type StoredWatermarks } from './watermark-file.ts'
 
 type Core = Pick<
   MemberCore,
@@ -65,20 +65,20 @@ const nothingReported = 0
  * The member also saves its own and its peers' watermarks in a file. At the next start, its own saved watermark shows
  * whether the journal has lost its newest segments. No client write waits for any of this.
  *
- * A watermark belongs to a _run_, which is the life of one process. A run is identified by its epoch, which counts the
- * starts, and by a random number, because an older copy repeats epochs.
+ * A watermark belongs to one incarnation. That is identified by its epoch, which counts the starts, and by a random
+ * number, because an older copy repeats epochs.
  */
 export class Watermarks {
-  /** The earlier runs, as this run found them at its start. */
+  /** The earlier incarnations, as this incarnation found them at its start. */
   readonly history: StoredWatermarks
-  /** What this run has last written to the file. Undefined until its first save is complete. */
+  /** What this incarnation has last written to the file. Undefined until its first save is complete. */
   saved: StoredWatermarks | undefined
 
   private readonly core: Core
   private readonly parts: Parts
   private readonly lastIndexAtStart: Index
   private readonly directory: Directory
-  private readonly thisRun: Omit<Run, 'position'>
+  private readonly incarnation: Omit<Incarnation, 'position'>
   /** The latest watermark that each peer has reported about itself. */
   private readonly peerWatermarks: Map<NodeId, Watermark>
   /** The peers whose handshake has passed the check, each with the position that this member last reported to it. */
@@ -86,8 +86,8 @@ export class Watermarks {
   /** The peers that have seen writes of this member that the directory lacks, each with the epoch of those writes. */
   private readonly witnesses = new Map<NodeId, number>()
   /**
-   * The epochs up to this one are _settled_: they are never used again, and an unknown run from one of them is no sign
-   * of a revert. That matters after a revert, when the peers still name the forgotten run.
+   * The epochs up to this one are _settled_: they are never used again, and an unknown incarnation from one of them is
+   * no sign of a revert. That matters after a revert, when the peers still name the forgotten incarnation.
    */
   private settledEpoch: number
   private isReverted = false
@@ -108,7 +108,7 @@ export class Watermarks {
     // so that the callers of `save` are not held up. `retrySaveLater` then schedules another attempt.
     this.directory = new Directory(ports.disk, ports.checksum)
     this.history = history
-    this.thisRun = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
+    this.incarnation = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
     this.peerWatermarks = new Map(history.peers)
     this.settledEpoch = history.settledEpoch
 
@@ -119,7 +119,7 @@ export class Watermarks {
   /** The contents that the file would have if it were saved now. */
   private get current(): StoredWatermarks {
     const { history, isReverted, settledEpoch, core } = this
-    const runs = [...history.runs, { ...this.thisRun, position: this.parts.journal.synced }]
+    const runs = [...history.runs, { ...this.incarnation, position: this.parts.journal.synced }]
 
     // Leave out peers whose disks are no longer known, because they were removed. While the directory is still being
     // opened, no disk is known yet, so all peers are kept.
@@ -133,13 +133,13 @@ export class Watermarks {
   // This member's watermark
 
   /**
-   * Saves where the previous run ended. This must happen before the new run writes to the journal. Otherwise, after a
-   * crash, the new records would be counted as part of the previous run.
+   * Saves where the previous incarnation ended. This must happen before the new incarnation writes to the journal.
+   * Otherwise, after a crash, the new records would be counted as part of the previous incarnation.
    */
-  closePreviousRun(done: () => void): void {
-    // Without earlier runs, there is nothing to save. That is the case in a new directory, and also if the journal has
-    // lost its end. In the second case, the old file must not be overwritten yet: it is the evidence of the loss, until
-    // the journal has recorded that loss itself.
+  closePreviousIncarnation(done: () => void): void {
+    // Without earlier incarnations, there is nothing to save. That is the case in a new directory, and also if the
+    // journal has lost its end. In the second case, the old file must not be overwritten yet: it is the evidence of the
+    // loss, until the journal has recorded that loss itself.
     if (this.history.runs.length === 0) {
       done()
       return
@@ -163,12 +163,12 @@ export class Watermarks {
 
   /** Sends the current watermark to the peers that do not have it yet. */
   report(): void {
-    // The file must name this run first. Otherwise, after a crash, a peer would know a run that the directory does not,
-    // and that would look like a revert.
+    // The file must name this incarnation first. Otherwise, after a crash, a peer would know an incarnation that the
+    // directory does not, and that would look like a revert.
     if (this.saved === undefined) return
 
     const { core } = this
-    const watermark = { diskId: this.history.diskId, ...this.thisRun, position: this.parts.journal.synced }
+    const watermark = { diskId: this.history.diskId, ...this.incarnation, position: this.parts.journal.synced }
     for (const [id, lastReported] of this.reportedPositions) {
       if (lastReported === watermark.position) continue
 
@@ -191,8 +191,9 @@ export class Watermarks {
     // The peer runs a release without watermarks, so there is nothing to check. Accept it.
     if (lastSeen === undefined) return undefined
 
-    // The usual case: the peer has never shown a revert in this run, and has seen no writes beyond what the directory
-    // has. Accept it. A peer that has once shown a revert (a witness) stays refused for the rest of this run.
+    // The usual case: the peer has never shown a revert in this incarnation, and has seen no writes beyond what the
+    // directory has. Accept it. A peer that has once shown a revert (a witness) stays refused for the rest of this
+    // incarnation.
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
       this.reportedPositions.set(from, nothingReported)
       this.report()
@@ -210,8 +211,8 @@ export class Watermarks {
   }
 
   /**
-   * Called for each decided command. If a new entry has a command from this member, with a sequence number that this
-   * directory has never used, it comes from a forgotten run. That reveals a revert even if the peers keep no
+   * Called for each decided batch. If a new entry has a batch from this member, with a sequence number that this
+   * directory has never used, it comes from a forgotten incarnation. That reveals a revert even if the peers keep no
    * watermarks.
    */
   decided(index: Index, { origin, sequence }: Command): void {
@@ -227,8 +228,9 @@ export class Watermarks {
 
     this.isReverted = true
     this.parts.reverted()
-    // If this run has epoch 5, and a forgotten one had epoch 8, the next start must use 9. Settling 8 ensures that.
-    this.settledEpoch = Math.min(epoch, this.thisRun.epoch + skippedEpochsMax)
+    // If this incarnation has epoch 5, and a forgotten one had epoch 8, the next start must use 9. Settling 8 ensures
+    // that.
+    this.settledEpoch = Math.min(epoch, this.incarnation.epoch + skippedEpochsMax)
 
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
@@ -262,13 +264,13 @@ export class Watermarks {
     if (!this.isKnownDisk(from, watermark)) return
 
     const known = this.lastSeen(from)
-    const isNewRun = watermark.diskId !== known.diskId || watermark.epoch > known.epoch
+    const isNewIncarnation = watermark.diskId !== known.diskId || watermark.epoch > known.epoch
     const hasAdvanced = watermark.run === known.run && watermark.position > known.position
-    if (!isNewRun && !hasAdvanced) return
+    if (!isNewIncarnation && !hasAdvanced) return
 
     this.peerWatermarks.set(from, watermark)
-    // A new run is saved soon. Mere progress can wait for the next regular save.
-    this.saveLater(isNewRun ? reportInterval : saveInterval)
+    // A new incarnation is saved soon. Mere progress can wait for the next regular save.
+    this.saveLater(isNewIncarnation ? reportInterval : saveInterval)
   }
 
   /**
@@ -293,7 +295,8 @@ export class Watermarks {
 
   /**
    * Writes the file. Calls `done` once the file is durable, or once the write has failed for lack of space or file
-   * descriptors. The default for `done` sends a report, because `report` sends nothing until a run's first save.
+   * descriptors. The default for `done` sends a report, because `report` sends nothing until an incarnation's first
+   * save.
    */
   save(done: () => void = () => this.report()): void {
     this.saveCallbacks.push(done)

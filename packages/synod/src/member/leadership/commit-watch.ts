@@ -3,7 +3,7 @@ import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'status' | 'links'>
 
-/** The most extra time that a busy link can earn. The largest default command takes 12 seconds at 10 Mbit/s. */
+/** The most extra time that a busy link can earn. The largest default batch takes 12 seconds at 10 Mbit/s. */
 const transferTimeMax: Milliseconds = 15_000
 
 /**

@@ -102,7 +102,7 @@ export class Leadership {
     core.timers.on('resign', () => this.resignIfStillLeading())
   }
 
-  /** True if this member is about to give up leadership, so that new commands should wait for its successor. */
+  /** True if this member is about to give up leadership, so that new batches should wait for its successor. */
   get isLeaving(): boolean {
     return !this.isEligible && this.core.status.leading
   }

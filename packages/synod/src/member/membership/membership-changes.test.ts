@@ -5,7 +5,7 @@ import { delays, membership, removal, RequestedRemoval } from '../../../test/fix
 // (`Rejected`), or may have been applied (`Unknown`). Responses and commits can arrive in any order.
 //
 // In a `RequestedRemoval`, a follower has sent a removal to its leader b in term 3, as request 100. The test acts as
-// the leader. An "engine entry" is any log entry but a client's command, so it may be a membership change.
+// the leader. An "engine entry" is any log entry but a batch of operations, so it may be a membership change.
 
 /** The leader's response that it has appended the change at index 6. */
 const appendedAt6 = { type: 'changing', id: 100, index: 6 } as const

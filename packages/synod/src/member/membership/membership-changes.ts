@@ -59,7 +59,7 @@ type State =
       /**
        * The indexes of entries that may be this change. The commit can reach this member before the leader's response
        * says which index the change has. So until then, the member notes each committed entry of `term` that is not a
-       * client's command.
+       * batch of operations.
        */
       readonly possibleIndexes: Index[]
       /** When the request was last sent. */
@@ -265,7 +265,7 @@ export class MembershipChanges {
       return
     }
 
-    // The engine declines while one of this member's commands is in flight.
+    // The engine declines while one of this member's batches is in flight.
     if (engine.publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
   }
@@ -390,7 +390,7 @@ export class MembershipChanges {
 
   /**
    * Called for each applied entry, to find out what has become of the change in flight. `isInternal` is true for an
-   * entry of the engine itself, such as a membership, and false for a client's command.
+   * entry of the engine itself, such as a membership, and false for a batch of operations.
    */
   decided(index: Index, term: Term, isInternal: boolean): void {
     const [first] = this.queue

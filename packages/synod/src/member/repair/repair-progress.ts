@@ -50,7 +50,7 @@ export class RepairProgress {
 
     // The repair ends once the new log is as long as the lost one. But the lost log may have ended with entries that
     // were never committed, so the cluster's log can be shorter. To make it grow even in an idle cluster, propose an
-    // empty command, and set the retry timer so that this method runs again.
+    // empty batch, and set the retry timer so that this method runs again.
     this.parts.proposals.proposeNothing()
     this.parts.requests.scheduleRepeat()
 

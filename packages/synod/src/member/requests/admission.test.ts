@@ -2,14 +2,14 @@ import { expect, test } from 'vitest'
 import type { Command } from '../../core/index.ts'
 import { Admission } from './admission.ts'
 
-// An overloaded leader's consensus engine refuses commands, and the members try again. A member is _overtaken_ if it is
-// refused again although another member's command got in meanwhile. After three times, `Admission` reserves the next
-// free capacity for that member, which is called its _turn_.
+// An overloaded leader's consensus engine refuses batches, and the members try again. A member is _overtaken_ if it is
+// refused again although another member's batch got in meanwhile. After three times, `Admission` reserves the next free
+// capacity for that member, which is called its _turn_.
 
 const electionTimeout = 1000
 const roundTrip = 300
 
-/** A leader's `Admission`, with an engine that has capacity for `free` commands. */
+/** A leader's `Admission`, with an engine that has capacity for `free` batches. */
 class Leader {
   free = 0
   now = 0
@@ -27,13 +27,13 @@ class Leader {
     return true
   }
 
-  /** Each of these members offers one command. Returns those whose commands are accepted. */
+  /** Each of these members offers one batch. Returns those whose batches are accepted. */
   offer(...origins: string[]): string[] {
     return origins.filter((origin) => this.admission.propose({ origin } as Command))
   }
 
   /**
-   * In each round, capacity for one command becomes free, and the members try in this order. Returns the winners of all
+   * In each round, capacity for one batch becomes free, and the members try in this order. Returns the winners of all
    * rounds as one string.
    */
   compete({ rounds, origins }: { rounds: number; origins: string[] }): string {

@@ -3,11 +3,11 @@ import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'links'>
 
-/** A member that is waiting in line, because the engine has refused its last command. */
+/** A member that is waiting in line, because the engine has refused its last batch. */
 interface WaitingMember {
-  /** How many of its attempts have failed even though another member's command had got in since the attempt before. */
+  /** How many of its attempts have failed even though another member's batch had got in since the attempt before. */
   timesOvertaken: number
-  /** How many commands the engine had accepted in total when it last refused this member. */
+  /** How many batches the engine had accepted in total when it last refused this member. */
   acceptedAtRefusal: number
   /** If the member does not try again by this time, it is assumed to have given up or failed. */
   expiresAt: Milliseconds
@@ -17,10 +17,10 @@ interface WaitingMember {
 const timesOvertakenMax = 3
 
 /**
- * Shares an overloaded consensus engine fairly among the members of a cluster. On the leader, every command passes
+ * Shares an overloaded consensus engine fairly among the members of a cluster. On the leader, every batch passes
  * through here on its way to the engine, whether it is the leader's own or was forwarded by a follower.
  *
- * The engine refuses commands while it has too many undecided ones. A refused member tries again, but can do so only
+ * The engine refuses batches while it has too many undecided ones. A refused member tries again, but can do so only
  * once per round trip. Left alone, the leader and its nearest peers would take all capacity as it becomes free, and a
  * distant member would starve. So when a member keeps being overtaken, all others are refused until it has had its
  * turn.
@@ -31,14 +31,14 @@ export class Admission {
   private readonly core: Core
   /** The line of refused members. The one that has waited longest comes first. */
   private readonly line = new Map<NodeId, WaitingMember>()
-  /** The number of commands that the engine has accepted so far. */
+  /** The number of batches that the engine has accepted so far. */
   private acceptedCount = 0
 
   constructor(core: Core) {
     this.core = core
   }
 
-  /** Returns true if the engine has accepted the command. If not, the member that it came from may try again later. */
+  /** Returns true if the engine has accepted the batch. If not, the member that it came from may try again later. */
   propose(command: Command): boolean {
     const { origin } = command
     const reservedFor = this.line.size === 0 ? undefined : this.findStarvingMember()

@@ -1,17 +1,17 @@
 import type { Milliseconds } from '../../core/index.ts'
 
-/** Measurements taken when this member proposes a command. They are compared with new ones when it has been applied. */
+/** Measurements taken when this member proposes a batch. They are compared with new ones when it has been applied. */
 export interface Flight {
   readonly at: Milliseconds
-  /** The total size of this member's undecided commands, including this one. */
+  /** The total size of this member's undecided batches, including this one. */
   readonly bytes: number
-  /** The total size of the commands that the state machine had applied by then, from all members. */
+  /** The total size of the batches that the state machine had applied by then, from all members. */
   readonly appliedBytes: number
-  /** The total time that the state machine had spent on those commands. */
+  /** The total time that the state machine had spent on those batches. */
   readonly applyTime: Milliseconds
 }
 
-/** The load may add this much to a command's usual latency. Anything more counts as congestion. */
+/** The load may add this much to a batch's usual latency. Anything more counts as congestion. */
 const toleratedDelay: Milliseconds = 500
 /** During congestion, the window is sized so that the load adds only this much. */
 const congestedDelay: Milliseconds = 250
@@ -19,7 +19,7 @@ const congestedDelay: Milliseconds = 250
 const assumedBytesPerMs = 1250
 /** Congestion is considered over once the window has not limited anything for this long. */
 const congestionMemory: Milliseconds = 10_000
-/** If the cluster applies at most this much while a command is in flight, the command is "quiet": it met no queue. */
+/** If the cluster applies at most this much while a batch is in flight, the batch is "quiet": it met no queue. */
 const quietBytes = 64 * 1024
 /**
  * The window is computed from a blend of two loads: three quarters of this member's own, and one quarter of the whole
@@ -32,29 +32,29 @@ const clusterWeight = 0.25
  * is, proposed but not yet decided. With too many in flight, they queue up on a link, at the leader or before the state
  * machine, where a write can be neither dropped nor overtaken. Writes should wait in the member's own queue instead.
  *
- * The caller asks for the window's `size` before each command. It calls `depart` when it proposes the command, and
- * `landed` when the command has been applied. A slow landing shrinks the window, and a fast one may enlarge it.
+ * The caller asks for the window's `size` before each batch. It calls `depart` when it proposes the batch, and `landed`
+ * when the batch has been applied. A slow landing shrinks the window, and a fast one may enlarge it.
  *
- * Round trips and the syncs of this member's disk delay a small command as much as a large one, so a smaller window
- * would not help against them. The class therefore separates that fixed delay from the delay that the load adds:
+ * Round trips and the syncs of this member's disk delay a small batch as much as a large one, so a smaller window would
+ * not help against them. The class therefore separates that fixed delay from the delay that the load adds:
  *
- * | latency       | meaning                                                                   | example |
- * |---------------|---------------------------------------------------------------------------|---------|
- * | `unavoidable` | the fixed delay, as the caller computes it from round trips and syncs     | 8 ms    |
- * | `baseLatency` | the fixed delay, as this class measures it on commands that met no queue  | 10 ms   |
- * | usual         | twice the larger of those two                                             | 20 ms   |
- * | tolerated     | usual + `toleratedDelay`: a slower command begins a congestion            | 520 ms  |
- * | allowed       | what the window is sized for: tolerated, or in congestion usual + 250 ms  | 270 ms  |
+ * | latency       | meaning                                                                  | example |
+ * |---------------|--------------------------------------------------------------------------|---------|
+ * | `unavoidable` | the fixed delay, as the caller computes it from round trips and syncs    | 8 ms    |
+ * | `baseLatency` | the fixed delay, as this class measures it on batches that met no queue  | 10 ms   |
+ * | usual         | twice the larger of those two                                            | 20 ms   |
+ * | tolerated     | usual + `toleratedDelay`: a slower batch begins a congestion             | 520 ms  |
+ * | allowed       | what the window is sized for: tolerated, or in congestion usual + 250 ms | 270 ms  |
  */
 export class FlightWindow {
-  /** The window, as learned from earlier commands. */
+  /** The window, as learned from earlier batches. */
   private learnedBytes = 0
   private congestedUntil: Milliseconds = -Infinity
-  /** The total size of the applied commands of all members. */
+  /** The total size of the applied batches of all members. */
   private appliedBytes = 0
-  /** The estimated latency of a command that meets no queue. */
+  /** The estimated latency of a batch that meets no queue. */
   private baseLatency: Milliseconds = 0
-  /** The latency of the last quiet command, and when that command landed. */
+  /** The latency of the last quiet batch, and when that batch landed. */
   private lastQuiet = { latency: 0, at: -Infinity }
   /** The number of this member's recent operations, and the time it took to apply them. Older ones count less. */
   private readonly recentCost = { applyTime: 0, operations: 0 }
@@ -63,10 +63,7 @@ export class FlightWindow {
     return now < this.congestedUntil
   }
 
-  /**
-   * Returns how many bytes may be in flight. A command is a batch of client operations, and `operationBytes` is the
-   * mean size of those that are waiting.
-   */
+  /** Returns how many bytes may be in flight. `operationBytes` is the mean size of the operations that are waiting. */
   size(now: Milliseconds, unavoidable: Milliseconds, operationBytes: number): number {
     if (this.isCongested(now)) return this.learnedBytes
 
@@ -84,22 +81,22 @@ export class FlightWindow {
     return Math.min(networkLimit, stateMachineLimit)
   }
 
-  /** Returns the latency without load. It is doubled, because a command that finds a sync in progress waits for two. */
+  /** Returns the latency without load. It is doubled, because a batch that finds a sync in progress waits for two. */
   private usualLatency(unavoidable: Milliseconds): Milliseconds {
     return 2 * Math.max(this.baseLatency, unavoidable)
   }
 
-  /** Returns the measurements that `landed` needs for a command that is proposed now. */
+  /** Returns the measurements that `landed` needs for a batch that is proposed now. */
   depart(now: Milliseconds, bytes: number, applyTime: Milliseconds): Flight {
     return { at: now, bytes, appliedBytes: this.appliedBytes, applyTime }
   }
 
-  /** Called with the size of every applied command, whichever member proposed it. */
+  /** Called with the size of every applied batch, whichever member proposed it. */
   applied(bytes: number): void {
     this.appliedBytes += bytes
   }
 
-  /** Records how long the state machine took for one of this member's commands. Earlier ones lose half their weight. */
+  /** Records how long the state machine took for one of this member's batches. Earlier ones lose half their weight. */
   measureCost(operations: number, applyTime: Milliseconds): void {
     const { recentCost } = this
     recentCost.operations = recentCost.operations / 2 + operations
@@ -107,11 +104,11 @@ export class FlightWindow {
   }
 
   /**
-   * Adjusts the window after one of this member's commands was applied, and was reported to `applied`. `applyTime` is
+   * Adjusts the window after one of this member's batches was applied, and was reported to `applied`. `applyTime` is
    * the state machine's total so far. `isShedding` is true while the member rejects writes because of overload.
    *
    * The new window is the load in flight, scaled by the ratio of the allowed latency to the measured one. In this
-   * example, one member writes alone, with a usual latency of 20 ms, and three commands land in turn:
+   * example, one member writes alone, with a usual latency of 20 ms, and three batches land in turn:
    *
    * | in flight | latency  | congested | allowed | window afterward  |
    * |-----------|----------|-----------|---------|-------------------|
@@ -126,15 +123,15 @@ export class FlightWindow {
     unavoidable: Milliseconds,
     isShedding: boolean,
   ): void {
-    // How much the cluster has applied while the command was in flight, including the command itself.
+    // How much the cluster has applied while the batch was in flight, including the batch itself.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
 
-    // Split the command's latency into the time that the state machine was busy, and all other waiting.
+    // Split the batch's latency into the time that the state machine was busy, and all other waiting.
     const applying = applyTime - flight.applyTime
     const waiting = Math.max(0, now - flight.at - applying)
     const latency = applying + waiting
 
-    // Update the latency without load. Only a quiet command can raise it, but any command can lower it.
+    // Update the latency without load. Only a quiet batch can raise it, but any batch can lower it.
     const isQuiet = clusterBytes <= quietBytes
     if (isQuiet) this.measureBaseLatency(flight, waiting, now)
     this.baseLatency = Math.min(this.baseLatency, waiting)
@@ -142,15 +139,15 @@ export class FlightWindow {
     // While the state machine is busy, the member cannot notice that a sync has ended. So the measured `unavoidable`
     // includes time that was spent applying, which is due to the load and must be subtracted.
     const usualLatency = this.usualLatency(unavoidable - applying)
-    // A quiet command met no queue, so its waiting is not due to the load.
+    // A quiet batch met no queue, so its waiting is not due to the load.
     const latencyFromLoad = isQuiet ? applying : latency
 
-    // Decide whether the load made the command too slow. The limit is stricter during congestion.
+    // Decide whether the load made the batch too slow. The limit is stricter during congestion.
     const isCongested = this.isCongested(now) || isShedding || latencyFromLoad > usualLatency + toleratedDelay
     const allowedLatency = usualLatency + (isCongested ? congestedDelay : toleratedDelay)
     const isTooSlow = latencyFromLoad > allowedLatency
 
-    // Fast commands alone do not end the congestion, because they may be fast only thanks to the small window. It ends
+    // Fast batches alone do not end the congestion, because they may be fast only thanks to the small window. It ends
     // once the member has also left most of the window unused for a while.
     const isWindowInUse = flight.bytes >= this.learnedBytes / 2
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
@@ -160,13 +157,13 @@ export class FlightWindow {
     const loadBytes = (1 - clusterWeight) * flight.bytes + clusterWeight * clusterBytes
     const fittingBytes = (loadBytes * allowedLatency) / Math.max(latency, 1)
 
-    // A fast command never shrinks the window, because it does not show that more would be too much.
+    // A fast batch never shrinks the window, because it does not show that more would be too much.
     this.learnedBytes = isTooSlow ? fittingBytes : Math.max(this.learnedBytes, fittingBytes)
   }
 
   /**
-   * Updates `baseLatency` from a quiet command. A single stall delays all commands that are in flight, so a higher
-   * latency is believed only when two quiet commands show it that were not in flight at the same time.
+   * Updates `baseLatency` from a quiet batch. A single stall delays all batches that are in flight, so a higher latency
+   * is believed only when two quiet batches show it that were not in flight at the same time.
    */
   private measureBaseLatency(flight: Flight, latency: Milliseconds, now: Milliseconds): void {
     const overlapsLastQuiet = flight.at < this.lastQuiet.at
@@ -175,7 +172,7 @@ export class FlightWindow {
     const confirmedLatency = Math.min(latency, this.lastQuiet.latency)
     this.lastQuiet = { latency, at: now }
 
-    // If even quiet commands exceed the old limit for congestion (twice the base latency, plus the tolerated delay),
+    // If even quiet batches exceed the old limit for congestion (twice the base latency, plus the tolerated delay),
     // then the load was not the cause. So the congestion is declared over.
     if (confirmedLatency > 2 * this.baseLatency + toleratedDelay) this.congestedUntil = -Infinity
     this.baseLatency = confirmedLatency

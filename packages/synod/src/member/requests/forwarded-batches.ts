@@ -4,55 +4,55 @@ import type { MemberCore } from '../base/member-core.ts'
 
 type Core = Pick<MemberCore, 'status' | 'transmit'>
 
-/** `taken` means that the leader has proposed the command. The other outcomes are reasons for refusing it. */
+/** `taken` means that the leader has proposed the batch. The other outcomes are reasons for refusing it. */
 type Outcome = 'taken' | 'overloaded' | 'no-space'
 
-/** What the leader has done with the commands that one follower forwarded in the current term. */
+/** What the leader has done with the batches that one follower forwarded in the current term. */
 interface FollowerOutcomes {
-  /** The follower no longer waits for any of its commands with a sequence number below this one. */
+  /** The follower no longer waits for any of its batches with a sequence number below this one. */
   lowest: number
   readonly bySequence: Map<number, Outcome>
 }
 
 /**
- * The leader confirms that it has taken a command of at least this size, so that the follower does not send it again.
- * A smaller command is cheap to resend, and is confirmed only if that happens.
+ * The leader confirms that it has taken a batch of at least this size, so that the follower does not send it again. A
+ * smaller batch is cheap to resend, and is confirmed only if that happens.
  */
 const confirmedBytes = 32 * 1024
 
 /**
- * On the leader, handles the commands (batches of writes) that followers forward to it.
+ * On the leader, handles the batches that followers forward to it.
  *
- * A follower sends a command again if it hears nothing, so the same command may arrive several times. The leader
- * decides only once whether to propose or to refuse it, and remembers that outcome for the rest of its term. A command
- * is therefore never proposed twice, and never proposed after it was refused.
+ * A follower sends a batch again if it hears nothing, so the same batch may arrive several times. The leader decides
+ * only once whether to propose or to refuse it, and remembers that outcome for the rest of its term. A batch is
+ * therefore never proposed twice, and never proposed after it was refused.
  */
-export class ForwardedCommands {
+export class ForwardedBatches {
   private readonly core: Core
   private readonly admission: Admission
   private readonly outcomes = new Map<NodeId, FollowerOutcomes>()
   /** The term to which `outcomes` belongs. */
   private outcomesTerm: Term = 0
 
-  /** `admission` passes a command to the consensus engine, unless that is overloaded. */
+  /** `admission` passes a batch to the consensus engine, unless that is overloaded. */
   constructor(core: Core, admission: Admission) {
     this.core = core
     this.admission = admission
   }
 
   /**
-   * Handles a command that a follower wants to have proposed in `term`. `lowest` is the sequence number of the oldest
-   * command that the follower still waits for. `hasSpace` says whether the disks have room for another entry.
+   * Handles a batch that a follower wants to have proposed in `term`. `lowest` is the sequence number of the oldest
+   * batch that the follower still waits for. `hasSpace` says whether the disks have room for another entry.
    */
   handle(from: NodeId, term: Term, lowest: number, command: Command, hasSpace: boolean): void {
     const status = this.core.status
-    // Only the current leader of the command's term may respond. Anyone else must not even refuse the command, because
-    // that leader may already have proposed an earlier copy.
+    // Only the current leader of the batch's term may respond. Anyone else must not even refuse the batch, because that
+    // leader may already have proposed an earlier copy.
     if (!status.leading || status.term !== term) return
 
     const outcomes = this.updateOutcomes(from, term, lowest)
 
-    // Ignore a late duplicate that the follower no longer waits for, and a command that is not the sender's own.
+    // Ignore a late duplicate that the follower no longer waits for, and a batch that is not the sender's own.
     if (command.sequence < outcomes.lowest || command.origin !== from) return
 
     const earlierOutcome = outcomes.bySequence.get(command.sequence)
@@ -61,7 +61,7 @@ export class ForwardedCommands {
 
     if (outcome !== 'taken') {
       // A duplicate is refused again, because the first refusal may have been lost. Until the follower gets one, the
-      // command counts against its limit of undecided commands.
+      // batch counts against its limit of undecided batches.
       this.core.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
     } else if (earlierOutcome !== undefined || command.bytes.length >= confirmedBytes) {
       this.core.transmit(from, { type: 'taken', term, sequence: command.sequence })

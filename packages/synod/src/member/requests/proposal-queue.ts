@@ -1,6 +1,6 @@
 import { Rejected, Slab, type Milliseconds } from '../../core/index.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Run } from './operation-queue.ts'
+import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Slice } from './operation-queue.ts'
 import { Shedding, type DecidedWrite } from './shedding.ts'
 
 type Core<Context> = Pick<
@@ -9,20 +9,20 @@ type Core<Context> = Pick<
 >
 
 /**
- * The content of one command, which is one log entry. It has three sections, any of which may be empty:
+ * The content of one batch, which is one log entry. It has three sections, any of which may be empty:
  *
  * 1. The preface: one operation that the host program adds, with data that the other operations share.
  * 2. The host's internal operations, such as those that expire leases.
  * 3. The operations of clients.
  */
-export interface Draft<Context> extends Run<Context> {
+export interface Draft<Context> extends Slice<Context> {
   /** Where the internal operations begin, after the preface. */
   readonly internalStart: Position
   /** Where the client operations begin. */
   readonly clientStart: Position
 }
 
-/** A place between two operations of a command. */
+/** A place between two operations of a batch. */
 interface Position {
   /** The number of operations before it. */
   readonly index: number
@@ -50,18 +50,18 @@ type DropReason =
 type RejectionCause = DropReason | 'leaderless'
 
 /**
- * A command must fit in one network frame. So if its internal operations are larger than this, it gets no client
+ * A batch must fit in one network frame. So if its internal operations are larger than this, it gets no client
  * operations as well.
  */
 const sharedInternalBytes = 256 * 1024
 /** Checking a client's deadline reads the clock, which is not worth it until the operation has waited this long. */
 const deadlineCheckAfter: Milliseconds = 50
-/** To find out whether a command's clients have given up, it is enough to ask this many of them. */
+/** To find out whether a batch's clients have given up, it is enough to ask this many of them. */
 const sampleSizeMax = 32
 
 /**
  * Holds the write operations that wait to be proposed. The owner of the queue calls `push` for each submitted
- * operation, and `take` whenever it may propose a command. If that command is lost, the owner calls `putBack`.
+ * operation, and `take` whenever it may propose a batch. If that batch is lost, the owner calls `putBack`.
  *
  * There are two main queues. The host program's internal operations, such as those that renew leases, go first. Client
  * operations keep their order, and are dropped if nobody would receive the response. A dropped operation is in no log,
@@ -72,8 +72,7 @@ const sampleSizeMax = 32
  * Each operation comes with a `Context`, through which it is answered. The host's hook `callerOf` maps a context to the
  * waiting client, called the _caller_, which knows its own deadline and whether it has cancelled.
  *
- * Each queue stores its operations in _batches_ of about the size of a command. What is taken from a batch at one time
- * is called a _run_.
+ * A batch is joined from _slices_, each of which is taken from one bucket of a queue. Usually it is one whole bucket.
  */
 export class ProposalQueue<Context> {
   /** Decides, under overload, which operations would get their responses too late. */
@@ -82,25 +81,25 @@ export class ProposalQueue<Context> {
   private readonly internal: OperationQueue<Context>
   private readonly clients: OperationQueue<Context>
   private readonly deferred: OperationQueue<Context>
-  /** Allocates the bytes of commands from larger blocks. */
+  /** Allocates the bytes of batches from larger blocks. */
   private readonly slab = new Slab()
   /**
    * The operations that wait for `rejectDropped`. They are not rejected on the spot, because a rejection may submit a
    * new operation while the queue is being changed.
    */
   private dropped: { readonly context: Context; readonly reason: DropReason; readonly arrival: Milliseconds }[] = []
-  /** When the last of this member's commands was decided. */
+  /** When the last of this member's batches was decided. */
   private lastDecidedAt: Milliseconds = -Infinity
 
   /**
-   * A batch ends when it reaches the configured size of a command. `isTooLarge` can end a batch of client operations
-   * sooner. It receives the batch's size, and the number of batches in the queue.
+   * A bucket ends when it reaches the configured size of a batch. `isTooLarge` can end a bucket of client operations
+   * sooner. It receives the bucket's size, and the number of buckets in the queue.
    */
-  constructor(core: Core<Context>, isTooLarge: (bytes: number, batches: number) => boolean) {
+  constructor(core: Core<Context>, isTooLarge: (bytes: number, buckets: number) => boolean) {
     const { commandBytes } = core.options.proposals
     this.core = core
     this.internal = new OperationQueue((bytes) => bytes > commandBytes)
-    this.clients = new OperationQueue((bytes) => bytes > commandBytes || isTooLarge(bytes, this.clients.batchCount))
+    this.clients = new OperationQueue((bytes) => bytes > commandBytes || isTooLarge(bytes, this.clients.bucketCount))
     this.deferred = new OperationQueue((bytes) => bytes > commandBytes)
   }
 
@@ -123,15 +122,15 @@ export class ProposalQueue<Context> {
     return this.encodedBytes / Math.max(1, this.count)
   }
 
-  /** The size of the next command, if nothing is dropped and nothing limits it. */
+  /** The size of the next batch, if nothing is dropped and nothing limits it. */
   get nextBytes(): number {
-    return this.internal.firstBatchBytes + this.clients.firstBatchBytes + this.deferred.firstBatchBytes
+    return this.internal.firstBucketBytes + this.clients.firstBucketBytes + this.deferred.firstBucketBytes
   }
 
-  /** Whether the operations do not fit in one command of this size. */
-  exceeds(commandBytes: number): boolean {
-    const hasSecondBatch = this.internal.batchCount > 1 || this.clients.batchCount > 1 || this.deferred.batchCount > 1
-    return hasSecondBatch || this.nextBytes > commandBytes
+  /** Whether the operations do not fit in one batch of this size. */
+  exceeds(batchBytes: number): boolean {
+    const hasSecondBucket = this.internal.bucketCount > 1 || this.clients.bucketCount > 1 || this.deferred.bucketCount > 1
+    return hasSecondBucket || this.nextBytes > batchBytes
   }
 
   includes(context: Context): boolean {
@@ -164,88 +163,88 @@ export class ProposalQueue<Context> {
     return true
   }
 
-  /** Takes the next command. Its client operations stay within `bytesMax`, unless a single one is larger than that. */
+  /** Takes the next batch. Its client operations stay within `bytesMax`, unless a single one is larger than that. */
   take(now: Milliseconds, bytesMax: number): Draft<Context> {
     const { commandBytes } = this.core.options.proposals
-    const internal = this.takeRuns(this.internal, commandBytes, now)
+    const internal = this.takeSlices(this.internal, commandBytes, now)
     const hasRoomForClients = endOf(internal).offset <= sharedInternalBytes
-    const clients = hasRoomForClients ? this.takeClientRuns(bytesMax, now) : []
+    const clients = hasRoomForClients ? this.takeClientSlices(bytesMax, now) : []
     const preface = internal.length + clients.length > 0 ? this.preface(now) : []
 
-    const runs = [...preface, ...internal, ...clients]
-    const bytes = this.slab.join(runs.map((run) => run.bytes))
-    // A command usually consists of one run, whose lists need no copy.
-    const onlyRun = runs.length === 1 ? runs[0] : undefined
+    const slices = [...preface, ...internal, ...clients]
+    const bytes = this.slab.join(slices.map((slice) => slice.bytes))
+    // A batch usually consists of one slice, whose lists need no copy.
+    const onlySlice = slices.length === 1 ? slices[0] : undefined
     return {
       bytes,
-      contexts: onlyRun?.contexts ?? concatenate(runs.map((run) => run.contexts)),
-      arrivals: onlyRun?.arrivals ?? concatenate(runs.map((run) => run.arrivals)),
+      contexts: onlySlice?.contexts ?? concatenate(slices.map((slice) => slice.contexts)),
+      arrivals: onlySlice?.arrivals ?? concatenate(slices.map((slice) => slice.arrivals)),
       internalStart: endOf(preface),
       clientStart: endOf([...preface, ...internal]),
     }
   }
 
   /** Takes client operations up to `bytesMax`. Those whose deferral is over are the oldest, so they go first. */
-  private takeClientRuns(bytesMax: number, now: Milliseconds): Run<Context>[] {
-    const resumed = this.deferred.count > 0 ? this.takeDeferredRuns(bytesMax, now) : []
-    return this.takeRuns(this.clients, bytesMax, now, resumed)
+  private takeClientSlices(bytesMax: number, now: Milliseconds): Slice<Context>[] {
+    const resumed = this.deferred.count > 0 ? this.takeDeferredSlices(bytesMax, now) : []
+    return this.takeSlices(this.clients, bytesMax, now, resumed)
   }
 
   /** Takes the operations whose deferral is over, up to `bytesMax`. */
-  private takeDeferredRuns(bytesMax: number, now: Milliseconds): Run<Context>[] {
+  private takeDeferredSlices(bytesMax: number, now: Milliseconds): Slice<Context>[] {
     const { deferred } = this
     // A deferral makes way for newer operations, so it is pointless if there are none.
     const mayDefer = this.shedding.isActive(now) && this.clients.count > 0
     const staysDeferred: Inspector<Context, boolean> = (context, arrival) =>
       mayDefer && this.shouldDefer(context, now - arrival)
-    const endsRun: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
+    const endsSlice: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
       this.reasonToDropDeferred(context, now - arrival) !== undefined || staysDeferred(context, arrival, bytesBehind)
 
-    const runs: Run<Context>[] = []
+    const slices: Slice<Context>[] = []
     let bytesLeft = bytesMax
 
     for (;;) {
       this.dropDeferred(now)
-      if (deferred.count === 0 || deferred.inspectFirst(staysDeferred)) return runs
+      if (deferred.count === 0 || deferred.inspectFirst(staysDeferred)) return slices
 
-      const isCommandFull = runs.length > 0 && deferred.firstOperationBytes > bytesLeft
-      if (isCommandFull) return runs
+      const isBatchFull = slices.length > 0 && deferred.firstOperationBytes > bytesLeft
+      if (isBatchFull) return slices
 
-      // The bytes are copied, because deferring another operation may overwrite them before the command is built.
-      const run = deferred.take(bytesLeft, endsRun)
-      runs.push({ ...run, bytes: run.bytes.slice() })
-      bytesLeft -= run.bytes.length
+      // The bytes are copied, because deferring another operation may overwrite them before the batch is built.
+      const slice = deferred.take(bytesLeft, endsSlice)
+      slices.push({ ...slice, bytes: slice.bytes.slice() })
+      bytesLeft -= slice.bytes.length
     }
   }
 
   /**
-   * Adds operations to `runs` until those have `bytesMax`, and returns them. On the way, it drops or defers the
+   * Adds operations to `slices` until those have `bytesMax`, and returns them. On the way, it drops or defers the
    * operations that should not be proposed.
    *
-   * A whole batch already has the size that suits the links, so the command ends after one. If a run is only part of a
-   * batch, further runs fill up the command. With the batches [A B C] [D E] [F G], and enough room in `bytesMax`:
+   * A whole bucket already has the size that suits the links, so the batch ends after one. If a slice is only part of a
+   * bucket, further slices fill up the batch. With the buckets [A B C] [D E] [F G], and enough room in `bytesMax`:
    *
-   * - Normally the result is the one run [A B C].
-   * - If B was cancelled, the result is the runs [A] [C] [D E]. The last of them is a whole batch, so F and G stay.
+   * - Normally the result is the one slice [A B C].
+   * - If B was cancelled, the result is the slices [A] [C] [D E]. The last of them is a whole bucket, so F and G stay.
    */
-  private takeRuns(
+  private takeSlices(
     queue: OperationQueue<Context>,
     bytesMax: number,
     now: Milliseconds,
-    runs: Run<Context>[] = [],
-  ): Run<Context>[] {
+    slices: Slice<Context>[] = [],
+  ): Slice<Context>[] {
     const isShedding = this.shedding.isActive(now)
     // `bytesBehind` is the total size of the operations that are queued after one. Passing over a write whose client
-    // still waits helps only if those can fill the command instead.
+    // still waits helps only if those can fill the batch instead.
     const mayShed = (bytesBehind: number): boolean => isShedding && bytesBehind >= bytesMax
     const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
       this.reasonToDrop(context, now - arrival, mayShed(bytesBehind))
     const isToBeDeferred: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
       mayShed(bytesBehind) && this.shouldDefer(context, now - arrival)
-    const endsRun: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
+    const endsSlice: Inspector<Context, boolean> = (context, arrival, bytesBehind) =>
       findDropReason(context, arrival, bytesBehind) !== undefined || isToBeDeferred(context, arrival, bytesBehind)
 
-    let bytesLeft = bytesMax - endOf(runs).offset
+    let bytesLeft = bytesMax - endOf(slices).offset
 
     while (queue.count > 0) {
       this.dropFromFront(queue, findDropReason)
@@ -257,25 +256,25 @@ export class ProposalQueue<Context> {
       }
 
       // The first operation is taken whatever its size.
-      const isCommandFull = runs.length > 0 && queue.firstOperationBytes > bytesLeft
-      if (isCommandFull) break
+      const isBatchFull = slices.length > 0 && queue.firstOperationBytes > bytesLeft
+      if (isBatchFull) break
 
-      // A batch is "cut" while some of its operations have left the queue and others have not. The run ends early at
+      // A bucket is "cut" while some of its operations have left the queue and others have not. The slice ends early at
       // an operation that the next iteration then drops or defers.
-      const startsAtBatchStart = !queue.isFirstBatchCut
-      const run = queue.take(bytesLeft, endsRun)
-      const endsAtBatchEnd = !queue.isFirstBatchCut
-      runs.push(run)
-      bytesLeft -= run.bytes.length
+      const startsAtBucketStart = !queue.isFirstBucketCut
+      const slice = queue.take(bytesLeft, endsSlice)
+      const endsAtBucketEnd = !queue.isFirstBucketCut
+      slices.push(slice)
+      bytesLeft -= slice.bytes.length
 
-      const tookWholeBatch = startsAtBatchStart && endsAtBatchEnd
-      if (tookWholeBatch) break
+      const tookWholeBucket = startsAtBucketStart && endsAtBucketEnd
+      if (tookWholeBucket) break
     }
-    return runs
+    return slices
   }
 
-  /** Returns the host's preface for a new command as one run, or no run if there is none. */
-  private preface(now: Milliseconds): Run<Context>[] {
+  /** Returns the host's preface for a new batch as one slice, or no slice if there is none. */
+  private preface(now: Milliseconds): Slice<Context>[] {
     const preface = this.core.hooks.preface?.()
     if (preface === undefined) return []
 
@@ -284,12 +283,10 @@ export class ProposalQueue<Context> {
     return [{ bytes, contexts: [preface.context], arrivals: [now] }]
   }
 
-  /**
-   * Queues the operations of a command that will never be decided. The preface is left out: each command gets its own.
-   */
+  /** Queues the operations of a batch that will never be decided. The preface is left out: each batch gets its own. */
   putBack({ bytes, contexts, arrivals, internalStart, clientStart }: Draft<Context>): void {
-    // The queues overwrite their buffers, so they get copies. The command's bytes may still be waiting for the disk.
-    const copySection = (from: Position, to?: Position): Run<Context> => ({
+    // The queues overwrite their buffers, so they get copies. The batch's bytes may still be waiting for the disk.
+    const copySection = (from: Position, to?: Position): Slice<Context> => ({
       bytes: bytes.slice(from.offset, to?.offset),
       contexts: contexts.slice(from.index, to?.index),
       arrivals: arrivals.slice(from.index, to?.index),
@@ -405,7 +402,7 @@ export class ProposalQueue<Context> {
 
   /**
    * Whether an operation that arrived at this time was waiting for other writes, and not for a leader. That is assumed
-   * if commands were still being decided in the second half of its wait.
+   * if batches were still being decided in the second half of its wait.
    */
   private waitedBehindOthers(arrival: Milliseconds, now: Milliseconds): boolean {
     const middleOfWait = (arrival + now) / 2
@@ -413,8 +410,8 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Called when a command that was taken from this queue is decided, before its clients get their responses. Shows
-   * them to `shedding`, which looks for those that have already given up.
+   * Called when a batch that was taken from this queue is decided, before its clients get their responses. Shows them
+   * to `shedding`, which looks for those that have already given up.
    */
   decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
     const { hooks } = this.core
@@ -423,7 +420,7 @@ export class ProposalQueue<Context> {
     const longestWait = now - (arrivals[clientStart.index] ?? now)
     if (longestWait < deadlineCheckAfter) return
 
-    // Ask a sample of the clients, evenly spread over the command.
+    // Ask a sample of the clients, evenly spread over the batch.
     const step = Math.ceil((contexts.length - clientStart.index) / sampleSizeMax)
     const sample: DecidedWrite[] = []
     for (let i = clientStart.index; i < contexts.length; i += step) {
@@ -447,11 +444,11 @@ function overloaded(what: string, limit: 'deadline' | 'queue'): Rejected {
   return new Rejected(`the cluster is overloaded, and ${what}: it was not applied`, { code: 'overloaded', limit })
 }
 
-/** Returns the position that follows these runs, if a command begins with them. */
-function endOf(runs: readonly Run<unknown>[]): Position {
+/** Returns the position that follows these slices, if a batch begins with them. */
+function endOf(slices: readonly Slice<unknown>[]): Position {
   let index = 0
   let offset = 0
-  for (const { contexts, bytes } of runs) {
+  for (const { contexts, bytes } of slices) {
     index += contexts.length
     offset += bytes.length
   }

@@ -4,8 +4,8 @@ import type { MemberCore } from '../base/member-core.ts'
 import { defaultMemberOptions } from '../base/options.ts'
 import { Proposals } from './proposals.ts'
 
-// `Proposals` collects submitted _operations_, packs them into one _command_ at each `flush`, and forwards that to the
-// leader. `repeat` sends the commands again whose response is overdue.
+// `Proposals` collects submitted _operations_, packs them into one _batch_ at each `flush`, and forwards that to the
+// leader. `repeat` sends the batches again whose response is overdue.
 
 /**
  * Returns the `Proposals` of the follower b, whose leader is a. The rest of the member (its core) consists of stubs,
@@ -31,7 +31,7 @@ function followerProposals(parts: object): Proposals<undefined> {
   return new Proposals(follower as unknown as MemberCore<undefined>, syncTime)
 }
 
-/** Returns the times at which a follower sends a command of this size to a leader that does not respond. */
+/** Returns the times at which a follower sends a batch of this size to a leader that does not respond. */
 function forwardTimes(bytes: number): number[] {
   const times: number[] = []
   let now = 0
@@ -46,27 +46,27 @@ function forwardTimes(bytes: number): number[] {
   return times
 }
 
-test('a large command is forwarded again less often than a small one', () => {
-  // The retry interval is 300 ms. A large command waits one interval for every 4 MiB.
+test('a large batch is forwarded again less often than a small one', () => {
+  // The retry interval is 300 ms. A large batch waits one interval for every 4 MiB.
   expect(forwardTimes(100)).toEqual([0, 300, 600, 900])
   expect(forwardTimes(12 * 1024 * 1024)).toEqual([0, 900])
 })
 
-test('each command has one preface, however many operations it has', () => {
-  // A preface is an operation that the host puts at the start of each command.
+test('each batch has one preface, however many operations it has', () => {
+  // A preface is an operation that the host puts at the start of each batch.
   const proposals = followerProposals({ hooks: { preface: () => ({ operation: Uint8Array.of(0) }) } })
 
   const operations = [Uint8Array.of(1), Uint8Array.of(2), Uint8Array.of(3)]
   // The preface counts as an outstanding operation too.
-  const outstandingPerCommand = operations.length + 1
+  const outstandingPerBatch = operations.length + 1
 
   for (const operation of operations) proposals.submit(operation, undefined)
   proposals.flush()
-  expect(proposals.outstanding).toBe(outstandingPerCommand)
+  expect(proposals.outstanding).toBe(outstandingPerBatch)
 
   for (const operation of operations) proposals.submit(operation, undefined)
   proposals.flush()
-  expect(proposals.outstanding).toBe(2 * outstandingPerCommand)
+  expect(proposals.outstanding).toBe(2 * outstandingPerBatch)
 })
 
 test('an operation that does not fit in a message is rejected', () => {

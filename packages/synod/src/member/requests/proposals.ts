@@ -11,9 +11,9 @@ import {
 } from '../../core/index.ts'
 import { Admission } from './admission.ts'
 import { FlightWindow, type Flight } from './flight-window.ts'
-import { ForwardedCommands } from './forwarded-batches.ts'
+import { ForwardedBatches } from './forwarded-batches.ts'
 import type { MemberCore } from '../base/member-core.ts'
-import type { CommandTimings } from '../base/member-parts.ts'
+import type { BatchTimings } from '../base/member-parts.ts'
 import { lengthBytes } from './operation-queue.ts'
 import type { ProposalLimits } from '../base/options.ts'
 import type { PeerMessage } from '../base/peer-messages.ts'
@@ -44,46 +44,44 @@ type Core<Context> = Pick<
 /** Every release and every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
 
-/**
- * A large command takes long to arrive and to be stored, so its resend waits one retry interval per this many bytes.
- */
+/** A large batch takes long to arrive and to be stored, so its resend waits one retry interval per this many bytes. */
 const bytesPerRetry = 4 * 1024 * 1024
 
-/** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
+/** A Byzantine engine decides a batch in this many steps, each with a message delay and a sync. */
 const byzantinePhases = 3
 
-/** During congestion, the bytes in flight are split into this many times as many commands as usual. */
+/** During congestion, the bytes in flight are split into this many times as many batches as usual. */
 const congestedSplit = 3
 
-/** A command that was proposed or forwarded, and is not decided yet. */
+/** A batch that was proposed or forwarded, and is not decided yet. */
 interface Pending<Context> {
   /**
-   * The command's operations (`bytes`) and their callers (`contexts`). Undefined once those were answered, or put back
-   * in the queue.
+   * The batch's operations (`bytes`) and their callers (`contexts`). Undefined once those were answered, or put back in
+   * the queue.
    *
    * A draft has up to three sections. First comes a _preface_, one operation that the host program may add to every
-   * command. The host's internal operations, such as lease expiries, follow from `internalStart`, and the clients'
+   * batch. The host's internal operations, such as lease expiries, follow from `internalStart`, and the clients'
    * operations from `clientStart`.
    */
   draft: Draft<Context> | undefined
   readonly command: Command
-  /** The term whose leader is to propose the command. */
+  /** The term whose leader is to propose the batch. */
   readonly term: Term
-  /** The member that the command was handed to: the leader, or in a Byzantine cluster this member itself. */
+  /** The member that the batch was handed to: the leader, or in a Byzantine cluster this member itself. */
   readonly receiver: NodeId
-  /** What `Pipeline` needs to know about the moment of the proposal, once the command is decided. */
+  /** What `Pipeline` needs to know about the moment of the proposal, once the batch is decided. */
   readonly departure: Departure
-  /** What `FlightWindow` needs to know about the same moment, once the command is applied. */
+  /** What `FlightWindow` needs to know about the same moment, once the batch is applied. */
   readonly flight: Flight
-  /** When the command was last sent to the leader. */
+  /** When the batch was last sent to the leader. */
   forwardedAt: Milliseconds
-  /** Whether the leader has confirmed that it proposed the command. */
+  /** Whether the leader has confirmed that it proposed the batch. */
   isTaken: boolean
 }
 
-/** A summary of the pending commands that are _in flight_, which means that they can be expected to be decided. */
+/** A summary of the pending batches that are _in flight_, which means that they can be expected to be decided. */
 interface InFlight<Context> {
-  commands: number
+  batches: number
   bytes: number
   oldest: Pending<Context> | undefined
   newest: Pending<Context> | undefined
@@ -93,50 +91,50 @@ interface InFlight<Context> {
  * Takes the writes of this member's clients through consensus, and tracks each until it is decided or known to be lost.
  *
  * 1. `submit` queues an operation, which is one write. Its `Context` identifies the client that waits for it.
- * 2. At the end of the tick (one turn of the event loop), `flush` batches the queued operations into a command, which
- *    becomes one log entry. A leader gives the command to its consensus engine. A follower forwards it to the leader.
- * 3. When the command is decided, the apply loop calls `decided` to learn which clients wait for it.
+ * 2. At the end of the tick (one turn of the event loop), `flush` groups the queued operations into a batch, which
+ *    becomes one log entry. A leader gives the batch to its consensus engine. A follower forwards it to the leader.
+ * 3. When the batch is decided, the apply loop calls `decided` to learn which clients wait for it.
  *
- * A command is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
- * term is decided, a command that is still undecided is lost for good, and its operations can safely go into a new
- * command. So no write is applied twice, and no client waits for a lost one.
+ * A batch is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
+ * term is decided, a batch that is still undecided is lost for good, and its operations can safely go into a new batch.
+ * So no write is applied twice, and no client waits for a lost one.
  *
- * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command, and any later leader
- * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
- * of this member is decided first.
+ * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed batch, and any later leader can
+ * propose it. There, the engine retries a batch until it is decided. The batch is lost only if a later batch of this
+ * member is decided first.
  *
- * Flow control decides when the next command may leave. A member normally has at most `limits.undecided` commands in
+ * Flow control decides when the next batch may leave. A member normally has at most `limits.undecided` batches in
  * flight, by default two. Writes that arrive meanwhile collect in the queue, and are proposed together after a
  * decision. Two independent parts adjust that:
  *
- * - `Pipeline` lets further commands go early. With distant members or slow disks, waiting for a decision would take
- *   too long.
+ * - `Pipeline` lets further batches go early. With distant members or slow disks, waiting for a decision would take too
+ *   long.
  * - `FlightWindow` limits the bytes in flight, so that an overloaded cluster does not build up long queues.
  */
 export class Proposals<Context> implements RequestTracker {
   private readonly core: Core<Context>
   readonly limits: ProposalLimits
-  /** The timings of this member's last decided command. The object is reused. */
-  readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
-  /** The operations that are not in a command yet. */
+  /** The timings of this member's last decided batch. The object is reused. */
+  readonly timings: BatchTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
+  /** The operations that are not in a batch yet. */
   private readonly queue: ProposalQueue<Context>
-  /** The undecided commands by sequence number, in the order in which they were proposed. */
+  /** The undecided batches by sequence number, in the order in which they were proposed. */
   private readonly pending = new Map<number, Pending<Context>>()
-  /** Decides when a command may leave while earlier ones are still undecided. */
+  /** Decides when a batch may leave while earlier ones are still undecided. */
   private readonly pipeline: Pipeline
-  /** Passes commands to the engine, and shares an overloaded engine fairly among the members. */
+  /** Passes batches to the engine, and shares an overloaded engine fairly among the members. */
   private readonly admission: Admission
-  /** On the leader: handles the commands of other members. */
-  private readonly forwardedCommands: ForwardedCommands
+  /** On the leader: handles the batches of other members. */
+  private readonly forwardedBatches: ForwardedBatches
   /** Limits how many bytes may be in flight. That limit is called the window. */
   private readonly window = new FlightWindow()
   private readonly syncTime: () => Milliseconds
   /** The number and total size of the operations in `pending` that still wait for a response. */
   private readonly pendingOperations = { count: 0, bytes: 0 }
-  /** The command that the state machine is applying, if it is this member's. Set by `decided`, for `applied`. */
+  /** The batch that the state machine is applying, if it is this member's. Set by `decided`, for `applied`. */
   private applying: Pending<Context> | undefined
-  /** Set by `proposeNothing`, until a command has been proposed. */
-  private wantsEmptyCommand = false
+  /** Set by `proposeNothing`, until a batch has been proposed. */
+  private wantsEmptyBatch = false
   /**
    * After a refusal, nothing is proposed before this time. The refusing member may need a moment to learn who leads.
    */
@@ -149,9 +147,9 @@ export class Proposals<Context> implements RequestTracker {
     this.limits = core.options.proposals
     this.pipeline = new Pipeline(core, () => this.outstanding)
     this.admission = new Admission(core)
-    this.forwardedCommands = new ForwardedCommands(core, this.admission)
-    // The pipeline tells the queue to end a command early if it would take too long on the links.
-    this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
+    this.forwardedBatches = new ForwardedBatches(core, this.admission)
+    // The pipeline tells the queue to end a batch early if it would take too long on the links.
+    this.queue = new ProposalQueue(core, (bytes, buckets) => this.pipeline.isTooLarge(bytes, buckets))
   }
 
   /** Number of operations that wait for a response. */
@@ -159,7 +157,7 @@ export class Proposals<Context> implements RequestTracker {
     return this.queue.count + this.pendingOperations.count
   }
 
-  /** Whether this client operation is in no command yet. If its caller gives up now, it will never be applied. */
+  /** Whether this client operation is in no batch yet. If its caller gives up now, it will never be applied. */
   isQueued(context: Context): boolean {
     return this.queue.includes(context)
   }
@@ -181,44 +179,44 @@ export class Proposals<Context> implements RequestTracker {
 
   // Proposing
 
-  /** Called at the end of each tick. Proposes or forwards as many commands as the limits allow. */
+  /** Called at the end of each tick. Proposes or forwards as many batches as the limits allow. */
   flush(): void {
-    if (this.queue.count === 0 && !this.wantsEmptyCommand) return
+    if (this.queue.count === 0 && !this.wantsEmptyBatch) return
 
     let mayContinue = true
     while (mayContinue) mayContinue = this.proposeNext()
 
-    // While it built the commands, the queue may have dropped operations whose responses would come too late.
+    // While it built the batches, the queue may have dropped operations whose responses would come too late.
     this.queue.rejectDropped(this.core.ports.clock.now())
   }
 
-  /** Proposes or forwards one command, if the limits allow it. Returns true if another may follow at once. */
+  /** Proposes or forwards one batch, if the limits allow it. Returns true if another may follow at once. */
   private proposeNext(): boolean {
     const { options, status, faultModel, ports, applyTime } = this.core
     const { leading, term } = status
-    // In a Byzantine cluster, every member gives its commands to its own engine, which passes them on.
+    // In a Byzantine cluster, every member gives its batches to its own engine, which passes them on.
     const receiver = faultModel.isByzantine ? options.self : status.leader
     const isProposedHere = leading || faultModel.isByzantine
     if (receiver === undefined) return false
 
-    // Step 1: check that a command may leave now, and choose its size.
+    // Step 1: check that a batch may leave now, and choose its size.
     const inFlight = this.summarizeInFlight(term)
     const now = ports.clock.now()
     const windowBytes = this.window.size(now, this.unavoidableLatency(receiver), this.queue.meanOperationBytes)
-    const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
+    const batchBytes = Math.min(this.limits.commandBytes, windowBytes / this.batchesPerWindow(now))
 
-    // However small the window is, it has room for `limits.undecided` commands.
-    const isWindowFull = inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes
-    if (isWindowFull || !this.mayProposeAnother(inFlight, commandBytes, now)) return false
+    // However small the window is, it has room for `limits.undecided` batches.
+    const isWindowFull = inFlight.batches >= this.limits.undecided && inFlight.bytes >= windowBytes
+    if (isWindowFull || !this.mayProposeAnother(inFlight, batchBytes, now)) return false
 
     if (now < this.pausedUntil) {
       this.wakeAfter(this.pausedUntil - now)
       return false
     }
 
-    // Step 2: build the command. If it is for this member's own engine, the engine may refuse it on the spot.
-    const draft = this.queue.take(now, commandBytes)
-    if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
+    // Step 2: build the batch. If it is for this member's own engine, the engine may refuse it on the spot.
+    const draft = this.queue.take(now, batchBytes)
+    if (draft.contexts.length === 0 && !this.wantsEmptyBatch) return false
 
     const command = this.createCommand(draft.bytes)
     if (isProposedHere && !this.admission.propose(command)) {
@@ -226,15 +224,15 @@ export class Proposals<Context> implements RequestTracker {
       this.pause()
       return false
     }
-    this.wantsEmptyCommand = false
+    this.wantsEmptyBatch = false
 
-    // Step 3: remember the command until it is decided, and send it to the leader if that is another member.
+    // Step 3: remember the batch until it is decided, and send it to the leader if that is another member.
     const bytes = inFlight.bytes + draft.bytes.length
-    const departure = { at: now, commands: inFlight.commands + 1, bytes, commitIndex: status.decided }
+    const departure = { at: now, batches: inFlight.batches + 1, bytes, commitIndex: status.decided }
     // `applyTime.total` is how long the state machine has worked since the member started.
     const flight = this.window.depart(now, bytes, applyTime.total)
     const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
-    assert(!this.pending.has(command.sequence), 'no command is proposed twice')
+    assert(!this.pending.has(command.sequence), 'no batch is proposed twice')
     this.pending.set(command.sequence, pending)
     this.pendingOperations.count += draft.contexts.length
     this.pendingOperations.bytes += operationBytesOf(draft)
@@ -244,13 +242,13 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Returns into how many commands the window is split.
+   * Returns into how many batches the window is split.
    *
-   * A command occupies only one link or disk at a time. When congestion has made the window small, it is split into
-   * more commands, to keep all of them busy. For a Byzantine engine, which takes large commands one by one, it is not
-   * split at all.
+   * A batch occupies only one link or disk at a time. When congestion has made the window small, it is split into more
+   * batches, to keep all of them busy. For a Byzantine engine, which takes large batches one by one, it is not split at
+   * all.
    */
-  private commandsPerWindow(now: Milliseconds): number {
+  private batchesPerWindow(now: Milliseconds): number {
     if (this.core.faultModel.isByzantine) return 1
     return this.window.isCongested(now) ? congestedSplit * this.limits.undecided : this.limits.undecided
   }
@@ -264,12 +262,12 @@ export class Proposals<Context> implements RequestTracker {
     return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
   }
 
-  /** Commands of earlier terms are left out, except in a Byzantine cluster, where a command is not bound to a term. */
+  /** Batches of earlier terms are left out, except in a Byzantine cluster, where a batch is not bound to a term. */
   private summarizeInFlight(term: Term): InFlight<Context> {
-    const inFlight: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
+    const inFlight: InFlight<Context> = { batches: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
       if (pending.term !== term && !this.core.faultModel.isByzantine) continue
-      inFlight.commands++
+      inFlight.batches++
       inFlight.bytes += pending.command.bytes.length
       inFlight.oldest ??= pending
       inFlight.newest = pending
@@ -278,32 +276,32 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Whether another command may be proposed now, given those that are still undecided. The caller has already checked
-   * the bytes in flight. This checks the number of commands, and whether the next one should wait to grow. If the
-   * command may leave at a known later time, a timer is set for then.
+   * Whether another batch may be proposed now, given those that are still undecided. The caller has already checked the
+   * bytes in flight. This checks the number of batches, and whether the next one should wait to grow. If the batch may
+   * leave at a known later time, a timer is set for then.
    */
-  private mayProposeAnother(inFlight: InFlight<Context>, commandBytes: number, now: Milliseconds): boolean {
-    const { commands, bytes, oldest, newest } = inFlight
+  private mayProposeAnother(inFlight: InFlight<Context>, batchBytes: number, now: Milliseconds): boolean {
+    const { batches, bytes, oldest, newest } = inFlight
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
-      // A Byzantine engine takes one command at a time, unless it says that it can "pipeline" the next behind it.
-      if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
-      // A voter that runs a release from before pipelining cannot take part in it, so no further command is added.
+      // A Byzantine engine takes one batch at a time, unless it says that it can "pipeline" the next behind it.
+      if (engine.canPipeline?.(this.queue.nextBytes) !== true) return batches === 0
+      // A voter that runs a release from before pipelining cannot take part in it, so no further batch is added.
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
     }
 
     // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
 
-    // Each command costs every member a sync and two messages, so small ones are wasteful. If the newest command in
-    // flight has 50 operations and only 10 are queued, those wait for its decision. They may leave sooner if the queue
-    // grows to 50, or fills a command.
-    const isBatchFull = this.queue.exceeds(commandBytes)
+    // Each batch costs every member a sync and two messages, so small ones are wasteful. If the newest batch in flight
+    // has 50 operations and only 10 are queued, those wait for its decision. They may leave sooner if the queue grows
+    // to 50, or fills a batch.
+    const isBatchFull = this.queue.exceeds(batchBytes)
     const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
-    const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided
-    if (!faultModel.isByzantine && commands < commandsMax && !shouldGrow) return true
+    const batchesMax = isBatchFull ? this.batchesPerWindow(now) : this.limits.undecided
+    if (!faultModel.isByzantine && batches < batchesMax && !shouldGrow) return true
 
-    // The command would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
+    // The batch would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
     // earlier time to leave. Otherwise it returns Infinity.
     const { pipeline } = this
     const timeForLinks = pipeline.nextDeparture(newest.receiver, oldest.departure, newest.departure, bytes, isBatchFull)
@@ -317,11 +315,11 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Makes the next `flush` propose an empty command, unless real ones are queued or in flight. This makes the log grow
+   * Makes the next `flush` propose an empty batch, unless real ones are queued or in flight. This makes the log grow
    * even in an idle cluster. A member needs that to find out where the log ends, or to finish repairing its own copy.
    */
   proposeNothing(): void {
-    if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
+    if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyBatch = true
   }
 
   private createCommand(bytes: Uint8Array): Command {
@@ -337,12 +335,12 @@ export class Proposals<Context> implements RequestTracker {
   // Forwarding
 
   private forward(pending: Pending<Context>): void {
-    // The oldest command that is still pending. The leader may forget what it has done with all earlier ones.
+    // The oldest batch that is still pending. The leader may forget what it has done with all earlier ones.
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
     this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
-  /** Resends a command if its decision is overdue, because the link may have lost the command or the response. */
+  /** Resends a batch if its decision is overdue, because the link may have lost the batch or the response. */
   private resendIfOverdue(pending: Pending<Context>, now: Milliseconds): void {
     const { options, links, timers } = this.core
     const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
@@ -353,7 +351,7 @@ export class Proposals<Context> implements RequestTracker {
     }
 
     // `backlog` is how long the link's oldest message has been in transit. If that message is about as old as this
-    // command, or older, the command is probably still queued on the link and not lost.
+    // batch, or older, the batch is probably still queued on the link and not lost.
     const sinceForwarded = now - pending.forwardedAt
     if (links.backlog(pending.receiver) > sinceForwarded - options.retry / 2) return
 
@@ -361,22 +359,22 @@ export class Proposals<Context> implements RequestTracker {
     this.forward(pending)
   }
 
-  /** The leader has proposed this command, so it is never resent, however long its decision takes. */
+  /** The leader has proposed this batch, so it is never resent, however long its decision takes. */
   handleTaken(from: NodeId, { term, sequence }: Extract<PeerMessage<never>, { type: 'taken' }>): void {
     const pending = this.pending.get(sequence)
     if (pending?.term === term && pending.receiver === from) pending.isTaken = true
   }
 
-  /** On the leader: handles another member's command. `hasSpace` says whether the disks have room for another entry. */
+  /** On the leader: handles another member's batch. `hasSpace` says whether the disks have room for another entry. */
   handleForward(
     from: NodeId,
     { term, lowest, command }: Extract<PeerMessage<never>, { type: 'forward' }>,
     hasSpace: boolean,
   ): void {
-    this.forwardedCommands.handle(from, term, lowest, command, hasSpace)
+    this.forwardedBatches.handle(from, term, lowest, command, hasSpace)
   }
 
-  /** Handles the leader's report that it did not propose this member's command, and never will. */
+  /** Handles the leader's report that it did not propose this member's batch, and never will. */
   handleRefusal(from: NodeId, { term, sequence, reason }: Extract<PeerMessage<never>, { type: 'refused' }>): void {
     const pending = this.pending.get(sequence)
     if (pending === undefined || pending.term !== term || pending.receiver !== from) return
@@ -384,7 +382,7 @@ export class Proposals<Context> implements RequestTracker {
     this.pending.delete(sequence)
     if (reason === 'no-space') {
       // A member that is repairing its log keeps calling `proposeNothing`. Without a pause, it would send the next
-      // empty command at once, and be refused again.
+      // empty batch at once, and be refused again.
       if (countSubmitted(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
@@ -394,7 +392,7 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * A leader refuses commands while it hands over. With the option `fastFailover`, which is on by default, the pause
+   * A leader refuses batches while it hands over. With the option `fastFailover`, which is on by default, the pause
    * after such a refusal ends as soon as the successor is known.
    */
   leaderChanged(): void {
@@ -414,22 +412,22 @@ export class Proposals<Context> implements RequestTracker {
   // Outcomes
 
   /**
-   * Called when one of this member's commands is decided. Returns the contexts of the clients that wait for it, or
-   * undefined if none does: they may have timed out, or the command may date from before a restart.
+   * Called when one of this member's batches is decided. Returns the contexts of the clients that wait for it, or
+   * undefined if none does: they may have timed out, or the batch may date from before a restart.
    */
   decided(command: Command): readonly Context[] | undefined {
     const pending = this.pending.get(command.sequence)
     if (pending === undefined) return undefined
 
-    assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
+    assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another batch')
     this.pending.delete(command.sequence)
 
-    // In a Byzantine cluster, this member's earlier commands that are still undecided are now lost.
+    // In a Byzantine cluster, this member's earlier batches that are still undecided are now lost.
     if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
 
     const now = this.core.ports.clock.now()
     const draft = this.detachDraft(pending)
-    this.pipeline.commandDecided(pending.receiver, pending.departure, now)
+    this.pipeline.batchDecided(pending.receiver, pending.departure, now)
     if (draft === undefined || draft.contexts.length === 0) return undefined
 
     this.applying = pending
@@ -441,8 +439,8 @@ export class Proposals<Context> implements RequestTracker {
   private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
     const { arrivals, internalStart, clientStart } = draft
-    // `opened` is when the command's oldest operation arrived. `arrivals` has that time for each operation. The oldest
-    // is the first of either the internal section or the clients' section.
+    // `opened` is when the batch's oldest operation arrived. `arrivals` has that time for each operation. The oldest is
+    // the first of either the internal section or the clients' section.
     timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
     timings.decided = now
@@ -450,20 +448,20 @@ export class Proposals<Context> implements RequestTracker {
     timings.bytes = operationBytesOf(draft)
   }
 
-  /** Called when the state machine has applied a command of any member, which took `duration`. Updates flow control. */
-  applied(commandBytes: number, duration: Milliseconds): void {
+  /** Called when the state machine has applied a batch of any member, which took `duration`. Updates flow control. */
+  applied(batchBytes: number, duration: Milliseconds): void {
     const { ports, status, applyTime } = this.core
     const pending = this.applying
     this.applying = undefined
-    this.window.applied(commandBytes)
+    this.window.applied(batchBytes)
 
-    // Only this member's own commands have a known latency. If the term has changed since the proposal, that latency
+    // Only this member's own batches have a known latency. If the term has changed since the proposal, that latency
     // includes an election, and says nothing about the load.
     if (pending === undefined || pending.term !== status.term) return
 
-    // Two parts learn from this command's latency:
+    // Two parts learn from this batch's latency:
     // - `shedding`, which under overload drops the queued operations that would be answered too late.
-    // - The window, which grows or shrinks when it is told that the command's flight has ended (`landed`).
+    // - The window, which grows or shrinks when it is told that the batch's flight has ended (`landed`).
     const now = ports.clock.now()
     const { shedding } = this.queue
     const unavoidable = this.unavoidableLatency(pending.receiver)
@@ -472,13 +470,13 @@ export class Proposals<Context> implements RequestTracker {
     this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
   }
 
-  /** Called when an entry of `term` is decided. The undecided commands of earlier terms are now lost. */
+  /** Called when an entry of `term` is decided. The undecided batches of earlier terms are now lost. */
   termDecided(term: Term): void {
     if (this.core.faultModel.isByzantine) return
     this.requeueLost((pending) => pending.term < term)
   }
 
-  /** Puts the operations of lost commands back in the queue, so that they go into new commands. */
+  /** Puts the operations of lost batches back in the queue, so that they go into new batches. */
   private requeueLost(isLost: (pending: Pending<Context>) => boolean): void {
     for (const pending of this.pending.values()) {
       if (!isLost(pending)) continue
@@ -492,7 +490,7 @@ export class Proposals<Context> implements RequestTracker {
     if (draft !== undefined) this.queue.putBack(draft)
   }
 
-  /** Called when a snapshot has replaced the state. This member cannot tell which commands in flight it includes. */
+  /** Called when a snapshot has replaced the state. This member cannot tell which batches in flight it includes. */
   stateReplaced(): void {
     for (const pending of this.pending.values()) {
       this.fail(
@@ -506,16 +504,16 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Called by the retry timer. Resends commands that the links may have dropped, and fails the operations that have
-   * timed out. Returns true if any operations or commands are left.
+   * Called by the retry timer. Resends batches that the links may have dropped, and fails the operations that have
+   * timed out. Returns true if any operations or batches are left.
    *
-   * A command has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
+   * A batch has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
    * all timeouts while the disks are slow.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
-      // `patience` is the request timeout. A command that times out stays pending, because it may still be decided.
+      // `patience` is the request timeout. A batch that times out stays pending, because it may still be decided.
       const hasTimedOut = pending.departure.at + this.limits.patience <= expired
       if (hasTimedOut && pending.draft !== undefined) {
         this.fail(
@@ -551,7 +549,7 @@ export class Proposals<Context> implements RequestTracker {
     }
   }
 
-  /** Detaches the operations from their command and returns them. It does so only once, so none is answered twice. */
+  /** Detaches the operations from their batch and returns them. It does so only once, so none is answered twice. */
   private detachDraft(pending: Pending<Context>): Draft<Context> | undefined {
     const { draft } = pending
     if (draft === undefined) return undefined
@@ -569,7 +567,7 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
   return bytes.length - lengthBytes * contexts.length
 }
 
-/** The number of operations in a command that came through `submit`, which is all of them except the preface. */
+/** The number of operations in a batch that came through `submit`, which is all of them except the preface. */
 function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

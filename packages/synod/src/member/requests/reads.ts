@@ -402,7 +402,7 @@ export class Reads<Context> implements RequestTracker {
 
     if (faultModel.isByzantine) {
       // A Byzantine engine asks its peers for the read index, and a faulty one may name an index that the log never
-      // reaches. So propose an empty command. It is ordered after all earlier decisions, so its index can serve as the
+      // reaches. So propose an empty batch. It is ordered after all earlier decisions, so its index can serve as the
       // read index. That is worth a write only if a client is waiting, and not for a health probe.
       if (this.unansweredCount > 0) this.proposals.proposeNothing()
     } else if (round.leader !== options.self) {

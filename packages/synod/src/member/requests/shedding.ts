@@ -1,6 +1,6 @@
 import { hasGivenUp, type Caller, type Milliseconds } from '../../core/index.ts'
 
-/** One of the client writes in a decided command. */
+/** One of the client writes in a decided batch. */
 export interface DecidedWrite {
   readonly caller: Caller
   /** How long the write was queued before it was proposed. */
@@ -21,7 +21,7 @@ const noRiskyWaits: RiskyWaits = { from: Infinity, to: 0, includesDeadlines: fal
 /** Stands in for the connection of all callers that name none. */
 const unnamedConnection = {}
 
-/** A command, which is a batch of writes, is "wasted" if this share of its callers gave up before it was decided. */
+/** A batch is "wasted" if this share of its callers gave up before it was decided. */
 const wastedShare = 0.2
 /** A write is worth proposing only if its caller will wait for at least this many times the recent latency. */
 const safetyFactor = 1.5
@@ -37,7 +37,7 @@ const overloadMemory: Milliseconds = 2000
  * in the queue must stay well below the callers' timeouts.
  *
  * A long queue alone does not prove overload, because an import, an election or a slow disk also causes one. Shedding
- * therefore begins only once commands keep being decided after their callers have left.
+ * therefore begins only once batches keep being decided after their callers have left.
  *
  * A write is rejected only for its own deadline, or for what its own connection has shown, and never because other
  * clients are impatient. But a caller may leave without having announced a deadline, and retry on a new connection. So
@@ -48,14 +48,14 @@ const overloadMemory: Milliseconds = 2000
  *   An impatient caller then leaves at no cost, and a patient one is served afterward.
  */
 export class Shedding {
-  /** When the last wasted command was decided. */
+  /** When the last wasted batch was decided. */
   private lastWastedAt: Milliseconds = -Infinity
   private activeUntil: Milliseconds = -Infinity
   /** The longest useful wait in the queue, for each connection whose callers have left early. */
   private waitMaxByConnection = new WeakMap<object, Milliseconds>()
   /** Learned from the writes that may be overtaken, whatever their connections. */
   private riskyWaits = noRiskyWaits
-  /** How long this member's recent commands took from their proposal to their last response. */
+  /** How long this member's recent batches took from their proposal to their last response. */
   private latency: Milliseconds = 0
 
   isActive(now: Milliseconds): boolean {
@@ -82,7 +82,7 @@ export class Shedding {
     const { timeLeft } = caller
     if (timeLeft === undefined) return true
 
-    // After the deferral, the write needs time to wait for the next command, and for its own.
+    // After the deferral, the write needs time to wait for the next batch, and for its own.
     const timeNeeded = to - waited + 2 * safetyFactor * this.latency
     return includesDeadlines && timeLeft > timeNeeded
   }
@@ -92,20 +92,20 @@ export class Shedding {
     this.activeUntil = now + overloadMemory + 2 * this.latency
   }
 
-  /** Records the latency of one command. An increase takes effect at once, but a decrease only by a quarter. */
+  /** Records the latency of one batch. An increase takes effect at once, but a decrease only by a quarter. */
   measured(latency: Milliseconds): void {
     this.latency = Math.max(latency, (3 * this.latency + latency) / 4)
   }
 
   /**
-   * Called when a command is decided, with a sample of its writes. Shedding begins with the second wasted command
-   * within a short time.
+   * Called when a batch is decided, with a sample of its writes. Shedding begins with the second wasted batch within a
+   * short time.
    */
   decided(proposedAt: Milliseconds, sample: readonly DecidedWrite[], now: Milliseconds): void {
     const abandoned = sample.filter(({ caller }) => hasGivenUp(caller))
     if (!areMany(abandoned, sample)) return
 
-    // A single stall, or a single client that exits, wastes all commands that are in flight. Count them only once.
+    // A single stall, or a single client that exits, wastes all batches that are in flight. Count them only once.
     const overlapsLastWasted = proposedAt < this.lastWastedAt
     if (overlapsLastWasted) return
 
@@ -129,7 +129,7 @@ export class Shedding {
     this.learnWaitLimits(ordered, sample)
   }
 
-  /** Widens the risky waits to include these writes, whose command took `latency` to be decided. */
+  /** Widens the risky waits to include these writes, whose batch took `latency` to be decided. */
   private learnRiskyWaits(leftEarly: readonly DecidedWrite[], latency: Milliseconds): void {
     const { from, to, includesDeadlines } = this.riskyWaits
     const longestWait = Math.max(...leftEarly.map(({ waited }) => waited))

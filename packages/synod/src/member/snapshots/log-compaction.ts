@@ -259,7 +259,7 @@ export class LogCompaction {
 /**
  * Turns a 32-bit hash into a fraction between 0.75 and 1, at which the next snapshot is due.
  *
- * All members apply the same commands, so they would all reach the limits at the same moment. But while one member is
+ * All members apply the same batches, so they would all reach the limits at the same moment. But while one member is
  * busy with a snapshot, the others should form a fast majority. So each hashes its own ID, and gets another fraction.
  */
 function staggeredFraction(hash: number): number {
